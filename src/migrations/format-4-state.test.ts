@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { assertState, type OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { isKnownVersion, stampedEpoch } from '../core/orchestrator/state/version-stamps.ts';
 import { INIT, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
 import { backupOrdersFor } from '../data/core/backup-orders.ts';
 import { compareCopies } from '../data/core/data-table.ts';
@@ -193,7 +194,9 @@ describe('the state', () => {
     const state = convert(JSON.parse(snapshot), []);
     const [db = expect.fail()] = state.instancesOf('shop-db');
     expect(backupOrdersFor(state, db)).toMatchObject([{ order: { keep: 30 } }]);
-    expect(db.revised).toBeGreaterThan(site.core.state.children.get(db.child ?? '')?.version ?? 0);
+    const [before = expect.fail(), after = expect.fail()] = [site.core.state, state].map((one) => one.children.get(db.child ?? ''));
+    const held = { version: before.version, epoch: stampedEpoch(state, before, before.version) };
+    expect(isKnownVersion(state, after, held)).toBe(false);
   });
 
   test('instances keep their places, and no child is ahead of the replayed state', () => {

@@ -8,11 +8,10 @@ import { decodeCommand } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
-import { backupOrdersFor, readDeclaration } from '../data/core/backup-orders.ts';
+import { readDeclaration } from '../data/core/backup-orders.ts';
 import { hasId } from '../data/core/data-table.ts';
 import { releaseRecord } from '../data/core/removed-children.ts';
 import { ownerOfService } from '../data/core/volumes.ts';
-import { reviseAssignment } from '../services/reconcile/core/services.ts';
 import { ReplicaOrder } from './copy-order.ts';
 import { convertData, type Format4Data } from './format-4-data.ts';
 
@@ -31,7 +30,7 @@ export function convertState(
   const state = new OrchestratorState(hash);
   if (snapshot) state.restore({ ...snapshot, data: convertData(snapshot) });
   const order = new ReplicaOrder(state, snapshot?.volumes ?? []);
-  let lastMs: number | null = null;
+  let lastMs = 0;
   for (const entry of entries) {
     const logged = decodeCommand(entry);
     order.entryApplied(apply(state, logged));
@@ -43,15 +42,17 @@ export function convertState(
   splitHostFolders(state);
   order.renumber();
   declarePolicies(state);
-  if (lastMs !== null)
-    for (const member of state.children.values()) {
-      member.version += SKIPPED_VERSIONS;
-      stampVersions(member, lastMs + 1);
-    }
+  // With a new stamp, each child is sent its whole desired state, which now has the backup orders.
+  for (const member of state.children.values()) {
+    const stampedMs = Math.max(lastMs, member.stamps?.at(-1)?.atMs ?? 0);
+    member.version += SKIPPED_VERSIONS;
+    member.stamps = [];
+    stampVersions(member, stampedMs + 1);
+  }
   return state;
 }
 
-/** The backup policy was that of the current versions, and no assignment carried it. */
+/** The backup policy was that of the current versions. */
 function declarePolicies(state: OrchestratorState): void {
   for (const service of state.services.values()) {
     const { application } = service;
@@ -63,9 +64,6 @@ function declarePolicies(state: OrchestratorState): void {
       }),
     );
   }
-  for (const instance of state.instances.values())
-    if (backupOrdersFor(state, instance))
-      reviseAssignment(state, instance, new Changes(undefined, undefined));
 }
 
 /**
