@@ -12,6 +12,7 @@ import { debugOnNode } from './debug/node/agent.ts';
 import { imagesOnNode } from './images/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
 import { rebootsOnNode } from './reboots/node/agent.ts';
+import { recoveryOnNode } from './recovery/node/keeper.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';
 import { upgradesOnNode } from './upgrades/node/agent.ts';
 
@@ -26,4 +27,5 @@ export const NODE_FEATURES: readonly NodeFeature[] = [
   upgradesOnNode,
   backupsOnNode,
   rebootsOnNode,
+  recoveryOnNode,
 ];

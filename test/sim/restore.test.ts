@@ -10,7 +10,7 @@ import { holdRestoredState } from '../../src/features/recovery/core/state.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { decideEnrolment } from '../../src/services/enrolment/core/decide.ts';
 import { Scenario } from './scenario.ts';
-import { WaveFleet } from './wave-fleet.ts';
+import { SHOP, WaveFleet } from './wave-fleet.ts';
 
 class RestoredFleet {
   readonly scenario: Scenario;
@@ -293,6 +293,44 @@ test('restore/hold-until-accepted: a site keeps its newer files and users', asyn
   });
   await fleet.accept();
   expect([access.inherited.length, parentContents.size]).toEqual([0, 0]);
+});
+
+test('restore/no-unseen-field: the review names pins and settings that would change', async () => {
+  const shops = await WaveFleet.start(['a', 'b'], {});
+  const fleet = new RestoredFleet(shops, 'root');
+  const window = { timeZone: 'UTC', maintenanceWindows: [{ from: '02:00', to: '04:00' }] };
+  const change = async () => {
+    await shops.declare('a', { ...window, link: 'metered' });
+    await shops.send({ type: 'pinSite', ...SHOP, site: 'b', version: 1 });
+  };
+  fleet.backUp();
+  await change();
+  await fleet.restore();
+  await fleet.pass(70);
+  expect(fleet.differences).toEqual({
+    a: ['its link changes between metered and unmetered', 'maintenance windows change'],
+    b: [expect.stringMatching(/is no longer pinned at b$/), expect.stringContaining('pinned')],
+  });
+  await change();
+  expect(fleet.differences).toEqual({ a: [], b: [] });
+});
+
+test('the review names the labels that a node would lose, also after its restart', async () => {
+  const fleet = await RestoredFleet.boot(0);
+  const { root, world } = fleet.scenario;
+  const label = { type: 'labelNode', node: 'n1', labels: { till: 'yes' } } as const;
+  fleet.backUp();
+  await world.submit(root, label);
+  await fleet.pass(5);
+  fleet.scenario.cutOff('n1');
+  world.nodes[0]?.cutPower();
+  world.nodes[0]?.start();
+  await fleet.restore();
+  fleet.scenario.reconnect('n1');
+  await fleet.pass();
+  expect(fleet.differences).toEqual({ n1: ['its labels change'], n2: [], n3: [] });
+  await world.submit(root, label);
+  expect(fleet.differences).toEqual({ n1: [], n2: [], n3: [] });
 });
 
 test('a rollout that was restored between two waves can be paused and aborted', async () => {

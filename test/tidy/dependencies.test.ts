@@ -188,7 +188,8 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
   plans: ['artifacts', 'compose', 'images'],
-  recovery: ['artifacts', 'backups'],
+  // The review after a restore compares what the sites export.
+  recovery: ['artifacts', 'backups', 'telemetry'],
   tasks: ['artifacts'],
   upgrades: ['artifacts'],
 };

@@ -36,6 +36,7 @@ const FORWARDED_RESPONSE_HEADERS = [
   // Pass on the date, because the dashboard computes ages by the cluster's clock.
   'date',
   'retry-after',
+  'tendril-missing-images',
   'x-accel-buffering',
 ] as const;
 

@@ -100,7 +100,9 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
         settings: null,
         lastRun: null,
         lastStoredAtMs: null,
+        protection: { isRequired: false, problem: null, copies: [], isStoreOnOwnDisk: false },
       }),
+      keepForParent: async () => ({ isKept: false }),
       createBackup: fail,
       archives: { list: async () => ({ items: [], problems: [] }), read: fail },
       review: () => ({

@@ -346,6 +346,7 @@ const SYSTEM_ROWS = [
     body: { recipient: `age1${'q'.repeat(58)}`, endorsement: '0'.repeat(64) },
   }),
   row('POST /v1/backup/file', ADMIN),
+  row('POST /v1/parent-backups', ADMIN, { body: { sha256: '0'.repeat(64) } }),
   row('GET /v1/backup/stored', PROVIDERS),
   row('POST /v1/backup/stored/file', ADMIN, { body: {} }),
   row('GET /v1/enrolments', PROVIDERS),

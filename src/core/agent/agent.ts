@@ -298,7 +298,7 @@ export class Agent {
         return;
       case 'uplinkOpened':
         this.#absence.end();
-        this.#parent.linkOpened(input.session, nowMs);
+        this.#parent.linkOpened(input.session, nowMs, input.labels);
         return;
       case 'uplinkMessageReceived':
         this.#desiredReceived(input.message, nowMs);

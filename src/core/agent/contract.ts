@@ -10,6 +10,7 @@ import type { LockLease, LockRequest } from '../../services/update-locks/core/no
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
+import type { LabelChanges } from '../model/labels.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import type { InstanceMoves } from '../model/messages/handover.ts';
 import type { MigrationOrder, MigrationReport } from '../model/messages/live-migration.ts';
@@ -200,7 +201,7 @@ export type AgentInput =
       readonly runtime: RuntimeName;
       readonly found: readonly RecoveredInstance[];
     }
-  | { readonly type: 'uplinkOpened'; readonly session: string }
+  | { readonly type: 'uplinkOpened'; readonly session: string; readonly labels?: LabelChanges }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   /**
    * The link to the parent has closed. `silentMs` is how long the parent had been silent before

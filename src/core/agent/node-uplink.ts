@@ -4,7 +4,8 @@
  */
 
 import type { FeatureStatus } from '../../features/messages.ts';
-import { reportInventory } from '../model/messages/inventory.ts';
+import type { LabelChanges } from '../model/labels.ts';
+import { type KeptSettings, noteSettings, reportInventory } from '../model/messages/inventory.ts';
 import type { DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ContentsReport } from '../model/messages/node-contents.ts';
 import type { NodeUse } from '../model/messages/node-use.ts';
@@ -23,6 +24,7 @@ export class NodeUplink {
   readonly #resources: NodeResources;
   readonly #emit: EmitEffect;
   readonly #latest = new Map<string, InstanceReport>();
+  readonly #settings: KeptSettings = {};
   contents: readonly ContentsReport[] | undefined;
   volumes: readonly VolumeReport[] | undefined;
   readings: ChildReadings | undefined;
@@ -50,7 +52,8 @@ export class NodeUplink {
     return this.#latest;
   }
 
-  linkOpened(session: string, nowMs: number): void {
+  linkOpened(session: string, nowMs: number, labels?: LabelChanges): void {
+    if (labels) this.#settings.labels = labels;
     const hello = this.#session.linkOpened(session, this.#status(), nowMs);
     this.#emit({ type: 'sendToParent', message: hello });
   }
@@ -71,6 +74,7 @@ export class NodeUplink {
 
   /** Returns the update that the message completes, or null if it completes none. */
   desiredReceived(message: DesiredMessage): DesiredUpdate | null {
+    noteSettings(this.#settings, message);
     if (message.inventoryFrom !== undefined) this.#sendInventory(message);
     const received = this.#session.desiredReceived(message);
     if (received.kind === 'broken') this.#emit({ type: 'restartUplink', reason: received.reason });
@@ -82,7 +86,7 @@ export class NodeUplink {
       const { id, isStaging, service, spec, stop } = assignment;
       return isWanted && !refusal && !isStaging ? { id, service, spec, isStopped: !!stop } : [];
     });
-    this.#emit({ type: 'sendToParent', message: reportInventory(request, items) });
+    this.#emit({ type: 'sendToParent', message: reportInventory(request, items, this.#settings) });
   }
 
   /** Sends a report if anything has changed or a heartbeat is due. */

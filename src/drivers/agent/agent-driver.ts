@@ -399,7 +399,7 @@ export class AgentDriver {
         this.#setParentState(true, '');
         this.#disk.quotas.clear();
         this.#checkAddress(); // a node that has booted before its router has had none
-        this.#handle({ type: 'uplinkOpened', session });
+        this.#handle({ type: 'uplinkOpened', session, labels: this.#labels.changes });
       },
       desiredReceived: (message) => {
         if (message.diskQuotas) this.#disk.quotas.change(message.diskQuotas);

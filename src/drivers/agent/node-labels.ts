@@ -32,6 +32,10 @@ export class NodeLabels implements PlaceValues {
     return withChanges(this.#announced.labels, this.#changes);
   }
 
+  get changes(): LabelChanges {
+    return this.#changes;
+  }
+
   async restore(): Promise<void> {
     const parse = (text: string) => labelChangesSchema.parse(JSON.parse(text));
     this.#changes = (await readOrDiscardCopy(this.#components, DOCUMENT, parse)) ?? this.#changes;

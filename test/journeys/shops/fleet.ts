@@ -15,7 +15,7 @@ import { type FleetImage, flashBox, prepareImage } from './fleet-image.ts';
 import { checkProperties, type Journey } from './journey.ts';
 import { BOXES, type BoxName, PROJECT, SERVICES, SITES } from './layout.ts';
 import { readEvidence, waitForAlert, waitForOutages, waitForSales } from './properties.ts';
-import { keepReceipts, LOST_SITE, listCopies, restoreData } from './recovery.ts';
+import { keepReceipts, LOST_SITE, listCopies, recoveryKeyOf, restoreData } from './recovery.ts';
 import { Thief } from './thief.ts';
 
 const OTHER_SITES = SITES.filter((site) => site !== LOST_SITE);
@@ -102,6 +102,7 @@ class ShopFleet {
     await cut.strike(this.#journey);
     await waitForOutages(this.#journey);
 
+    await this.#tendril(`backup setup --key ${recoveryKeyOf(this.#journey)} --to jena`);
     await this.#tendril('authority rotate');
     await this.#waitForRotation(['graz']);
     await waitForSales(this.#journey, SITES);

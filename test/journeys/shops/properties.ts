@@ -124,10 +124,12 @@ export async function checkAlerts({
   monitor,
   timeline,
 }: Journey): Promise<void> {
-  const hasCause = ({ name, sites, type }: ActiveAlert): boolean => {
+  const hasCause = ({ name, reason, sites, type }: ActiveAlert): boolean => {
     const service = SERVICES.find((one) => nameOf(one, application.format) === name);
     if (type === 'NodeFault' || type === 'NodeWarning')
       return [...impaired].some((site) => name.startsWith(`${site}/`));
+    // Most journeys give the root's backups no place.
+    if (type === 'OrchestratorBackupFailed') return reason.includes('tendril backup setup');
     // On a slow machine, these wait for each other or for their box long enough for an alert.
     if (name === 'batch' || name === 'urgent') return type === 'ServiceDown';
     if (!service) return type === 'SiteOffline' || type === 'NodeOffline';

@@ -133,6 +133,7 @@ test('enrolment/refusal-changes-nothing: a removed box returns to the list with 
   await edge.until('the till runs', () => readSales('fourth') === 'x', WAIT_MS);
   const first = listTills();
   await declareSerials(edge, { essen: 'SN-4' });
+  await tendril('backup setup --key recovery.key --to aalen');
   await tendril('authority rotate');
   await untilShown('authority status', /^(?!.*aalen)/s);
   const copied = must(

@@ -93,6 +93,7 @@ async function startShops(): Promise<void> {
   for (const site of ['ulm', 'graz']) await edge.addOrchestrator(site, 'root', true);
   await startTills({ replicas: 'per-site' });
   for (const site of ['ulm', 'graz']) await untilStarts(site, /^one $/);
+  await tendril('backup setup --key recovery.key --to ulm,graz');
 }
 
 async function disconnect(site: string): Promise<void> {
@@ -179,7 +180,6 @@ test('rotation/no-restart: one-box sites follow two rotations, one of them after
 
 test('rotation/never-locked-out: power cuts during rotations, and a restore of the next backup', async () => {
   await startShops();
-  await tendril('backup setup --key recovery.key');
   // The power fails as soon as the box begins to write one of these documents.
   const steps = [
     'root journal',
@@ -345,12 +345,14 @@ test.for(['standing', 'on-demand'])(
     await group.open();
     for (const name of ['u2', 'u3']) await group.join(name, 'voter');
     await edge.until('u3 has the key', () => identityOf('u3'), WAIT_MS);
+    await tendril('backup setup --key recovery.key --to ulm');
     await edge.node('u3').stop();
     await tendril('authority rotate');
     await untilPending('');
     await edge.node('ulm').kill();
     await edge.node('u3').start();
-    await tendril('authority rotate');
+    // The rotation is refused until the site is back to keep its backup.
+    await untilShown('authority rotate', /generation 3/);
     await untilPending('');
     await edge.until(
       'both have the third key',

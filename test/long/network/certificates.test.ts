@@ -115,6 +115,7 @@ test('certificates/lost-key-replaced: a revoked site loses its certificate, and 
 
 test('a crash and a rotation keep a certificate, and renew replaces it', async () => {
   const before = await serialOf(WWW);
+  await tree.cli('backup', 'setup', '--key', 'recovery.key', '--to', 'ulm');
   expect(await tree.cli('authority', 'rotate')).toMatchObject({ exitCode: 0 });
   await tree.root.kill();
   await tree.root.start();

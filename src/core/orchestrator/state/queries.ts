@@ -22,8 +22,8 @@ export interface StateQueries {
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
-  /** The blobs that a backup includes while it has space, the most important first. */
-  optionalBackupBlobs?(state: OrchestratorState): readonly BlobReference[];
+  /** The images that exist only here, which a backup includes in this order while it has space. */
+  pushedImages?(state: OrchestratorState): readonly { name: string; folders: BlobReference[] }[];
   /** The members of this orchestrator's own formation, and of the clusters that it has formed. */
   formationMembers?(state: OrchestratorState): ManagedCluster['members'];
   /** This site's copy of its parent's `revocations`. */
@@ -51,8 +51,8 @@ export interface StateQueries {
   failedTasks?(state: OrchestratorState): readonly FailedTask[];
   /** The names of the declared tasks whose last run has not ended. */
   runningTasks?(state: OrchestratorState): readonly string[];
-  /** Why the last scheduled backup of this orchestrator has failed, or null if it has not. */
-  backupProblem?(state: OrchestratorState): string | null;
+  /** Why this orchestrator lacks a backup that it needs, or its last one has failed. */
+  backupProblem?(state: OrchestratorState): { reason: string; hasFailed: boolean } | null;
   /** The user as whom the feature may apply this application again, without a new request. */
   sourceUserOf?(state: OrchestratorState, application: string): string | undefined;
   /** The applications that cannot be updated from their source. */

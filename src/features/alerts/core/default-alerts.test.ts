@@ -62,6 +62,16 @@ function shops(...paths: string[]) {
   return { tree, root: tree.root, sites, crash };
 }
 
+test('a root with sites and without a backup raises one alert, which names the command', () => {
+  const root = new TestOrchestrator();
+  root.cluster('ulm', ['box']);
+  subscribe(root);
+  root.pass(16 * MINUTE_MS, 'ulm');
+  expect(textsOf(root)).toEqual([
+    expect.stringMatching(/^orchestrator \w+ was not backed up: .*run tendril backup setup --key/),
+  ]);
+});
+
 describe('one outage gives one alert (alerts/one-per-outage)', () => {
   test('for a service that is down at several sites, also behind a region', () => {
     const { crash, root, sites, tree } = shops('graz', 'jena', 'south/ulm');

@@ -51,6 +51,8 @@ const ROLLBACK_SHOWN_MS = 24 * 60 * MINUTE_MS;
 const SOURCE_OUTAGE_MS = 2 * MINUTE_MS;
 /** Long enough for a new host to try both types of challenge. */
 const FIRST_CERTIFICATE_MS = 5 * MINUTE_MS;
+/** Leaves time to set up the backups of a root after its first site has joined. */
+const UNPROTECTED_MS = 15 * MINUTE_MS;
 
 export interface Symptom extends ProblemSubject {
   readonly source: string;
@@ -292,8 +294,10 @@ function findFailedTasks({ state }: ViewContext): Symptom[] {
 function findFailedBackup({ state }: ViewContext): Symptom[] {
   const subject = { type: 'OrchestratorBackupFailed', name: state.name, level: 0 } as const;
   return state.queries.flatMap((feature) => {
-    const reason = feature.backupProblem?.(state) ?? null;
-    return reason === null ? [] : { ...subject, source: OWN_SOURCE, reason, delayMs: 0 };
+    const problem = feature.backupProblem?.(state);
+    if (!problem) return [];
+    const delayMs = problem.hasFailed ? 0 : UNPROTECTED_MS;
+    return { ...subject, source: OWN_SOURCE, reason: problem.reason, delayMs };
   });
 }
 

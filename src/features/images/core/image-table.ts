@@ -6,6 +6,7 @@
  *    nothing.
  */
 
+import { DEFAULT_NAMESPACE } from '../../../core/base/namespaces.ts';
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
@@ -107,13 +108,18 @@ export class ImageTable implements StatePart {
 }
 
 export const imageQueries: StateQueries = {
-  optionalBackupBlobs: (state) =>
+  pushedImages: (state) =>
     state
       .part(ImageTable)
       .all()
       .reverse()
-      .flatMap(({ platforms, pushedWith }) => (pushedWith ? platforms : []))
-      .flatMap(({ contents }) => contents ?? []),
+      .filter(({ pushedWith }) => pushedWith)
+      .map(({ digest, name, namespace, platforms, tags }) => ({
+        name:
+          (tags[0] ?? `${repositoryOf(name)}@${digest}`) +
+          (namespace === DEFAULT_NAMESPACE ? '' : ` in namespace ${namespace}`),
+        folders: platforms.flatMap(({ contents }) => contents ?? []),
+      })),
   useIn: (state, namespace) => ({
     ...NO_USE,
     disk: bytesOfPlatforms(state.part(ImageTable).platformsIn(namespace)),

@@ -13,20 +13,33 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { keyIdOf } from '../../../core/model/messages/membership.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
+import {
+  type BackupChunk,
+  backupChunkSchema,
+  CALL_KEEP_BACKUP,
+  keptBackupSchema,
+} from '../core/member-copies.ts';
 import type { ReviewResult } from '../core/review.ts';
 import {
   backupSettingsSchema,
   backupStatusSchema,
   heldNamesSchema,
+  MISSING_IMAGES_HEADER,
   type OrchestratorBackupStatus,
   restoreReviewSchema,
   type StoredBackups,
   storedBackupsSchema,
 } from '../core/schema.ts';
 
+interface BackupDownload {
+  readonly file: AsyncIterable<Uint8Array>;
+  readonly missingImages?: readonly string[];
+}
+
 interface RecoveryApiComponents {
   readonly status: () => OrchestratorBackupStatus;
-  readonly createBackup: () => Promise<AsyncIterable<Uint8Array>>;
+  readonly createBackup: () => Promise<BackupDownload>;
+  readonly keepForParent: (chunk: BackupChunk) => Promise<{ isKept: boolean }>;
   readonly archives: {
     list(site: string): Promise<StoredBackups>;
     read(site: string, name: string): Promise<AsyncIterable<Uint8Array>>;
@@ -56,14 +69,14 @@ export function createRecoveryApi(components: RecoveryApiComponents): ApiFeature
 function backupRoutes(
   api: Api,
   context: RouteContext,
-  { createBackup, status }: RecoveryApiComponents,
+  { createBackup, keepForParent, status }: RecoveryApiComponents,
 ): void {
   api.get(
     '/v1/backup',
     {
       schema: {
         operationId: 'getOrchestratorBackup',
-        summary: "Shows the settings of the orchestrator's backups, and the last scheduled one",
+        summary: "Shows the settings of the orchestrator's backups, and whether they protect it",
         tags,
         response: { 200: backupStatusSchema },
       },
@@ -99,6 +112,24 @@ function backupRoutes(
     },
     (_request, reply) => sendBackup(context, reply, null, createBackup),
   );
+  api.post(
+    CALL_KEEP_BACKUP.path,
+    {
+      schema: {
+        operationId: 'keepParentBackup',
+        summary: "Stores a part of the parent's encrypted backup, or confirms that it is stored",
+        description,
+        tags,
+        body: backupChunkSchema,
+        response: { 200: keptBackupSchema },
+      },
+      config,
+    },
+    ({ backend, body }) => {
+      for (const permission of PERMISSIONS) backend.require(permission);
+      return keepForParent(body);
+    },
+  );
 }
 
 function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiComponents): void {
@@ -132,9 +163,9 @@ function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiC
     },
     (request, reply) => {
       const { name, site } = request.body;
-      return sendBackup(context, reply, { site }, async () =>
-        archives.read(site, name ?? findLatest(await archives.list(site))),
-      );
+      return sendBackup(context, reply, { site }, async () => ({
+        file: await archives.read(site, name ?? findLatest(await archives.list(site))),
+      }));
     },
   );
 }
@@ -152,14 +183,18 @@ async function sendBackup(
   context: RouteContext,
   reply: FastifyReply,
   stored: { readonly site: string } | null,
-  open: () => Promise<AsyncIterable<Uint8Array>>,
+  open: () => Promise<BackupDownload>,
 ): Promise<void> {
   const streaming = context.streams.enter(reply);
   // Without an idempotency key, so that every download has its own audit record.
   const outcome = await reply.request.backend.submit({ type: 'downloadBackup', stored });
   if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
-  const file = Readable.from(await open());
-  await sendStream(reply, 200, { 'content-type': 'application/octet-stream' }, file, streaming);
+  const { file, missingImages = [] } = await open();
+  const headers = {
+    'content-type': 'application/octet-stream',
+    [MISSING_IMAGES_HEADER]: encodeURIComponent(missingImages.join(', ')),
+  };
+  await sendStream(reply, 200, headers, Readable.from(file), streaming);
 }
 
 function reviewRoutes(api: Api, components: RecoveryApiComponents): void {

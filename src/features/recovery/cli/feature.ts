@@ -2,5 +2,5 @@ import type { CliFeature } from '../../../cli/feature.ts';
 
 export const recoveryCli: CliFeature = {
   commands: [],
-  statusPart: async (client) => (await import('./status-part.ts')).readHeld(client),
+  statusPart: async (client) => (await import('./status-part.ts')).readStatusPart(client),
 };

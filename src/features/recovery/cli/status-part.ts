@@ -1,4 +1,4 @@
-/** The held members in `tendril status`, which would otherwise just look offline. */
+/** In `tendril status`: what would be lost with the root, and the members that are held. */
 
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
@@ -8,11 +8,20 @@ import { section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { heldNamesSchema } from '../core/schema.ts';
+import { listRisks, readBackupStatus } from './backup-status.ts';
 
-export async function readHeld({ transport }: ApiClient): Promise<StatusPart> {
-  const response = await unlessForbidden(transport.json('GET', '/v1/restore/held'), null);
+export async function readStatusPart({ transport }: ApiClient): Promise<StatusPart> {
+  const [response, backup] = await Promise.all([
+    unlessForbidden(transport.json('GET', '/v1/restore/held'), null),
+    unlessForbidden(readBackupStatus(transport), null),
+  ]);
   const held = response ? accept(heldNamesSchema, response).items : [];
-  if (held.length === 0) return { fields: {}, text: '' };
-  const text = `${listNames(held)}\nSee what would change: ${transport.program} restore diff\n`;
-  return { fields: { held }, text: section('Held after a restore', printable(text)) };
+  const risks = backup?.protection.isRequired ? listRisks(backup) : [];
+  const review = `${listNames(held)}\nSee what would change: ${transport.program} restore diff\n`;
+  return {
+    fields: { ...(held.length > 0 && { held }), ...(backup && { protection: backup.protection }) },
+    text:
+      (risks.length > 0 ? section('Backups', printable(`${risks.join('\n')}\n`)) : '') +
+      (held.length > 0 ? section('Held after a restore', printable(review)) : ''),
+  };
 }

@@ -11,15 +11,10 @@ import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { changedFields, changeOf } from '../../../core/model/spec/spec-change.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
-import { digestOfEntries } from '../../../core/orchestrator/access/access-sender.ts';
-import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { assignmentFor } from '../../../core/orchestrator/children/desired.ts';
-import { wantedContents } from '../../../core/orchestrator/children/node-contents.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
-import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
-import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type DataRecord, hasId } from '../../../data/core/data-table.ts';
 import { compareReports } from '../../../data/core/reports.ts';
@@ -27,19 +22,14 @@ import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/a
 import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
 import { DemandCache } from '../../../services/scheduling/core/demands.ts';
 import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
+import { ordersForChild, ordersOf } from '../../../services/waves/core/orders.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
-import type { Inventory } from './held-children.ts';
+import { type ComparedChild, compareFields } from './desired-fields.ts';
 import { recoveryLimits } from './limits.ts';
 
 export interface ChildComparison {
   readonly differences: string[];
   readonly kept: (KeptInstance & { readonly isCurrent: boolean; readonly isReplaced: boolean })[];
-}
-
-interface ComparedChild {
-  readonly context: OrchestratorContext;
-  readonly member: ChildState;
-  readonly inventory: Inventory;
 }
 
 export function compareChild(child: ComparedChild): ChildComparison {
@@ -65,12 +55,8 @@ export function compareChild(child: ComparedChild): ChildComparison {
     if (hasOwn && isSelected(child, service))
       result.differences.push(`service ${service.service} starts`);
   }
-  const { kind, name } = member.record;
-  const volumes = compareVolumes(context.state.volumes.recordsAt(name), inventory.hello.volumes);
-  const others = [...compareContents(child), ...compareTasks(child), ...volumes];
-  const access = digestOfEntries(context.state, accessIndexOf(context.state).entriesFor(name));
-  if (kind === 'cluster' && access !== inventory.hello.access)
-    others.push('users, their tokens or their roles change');
+  const records = context.state.volumes.recordsAt(member.record.name);
+  const others = [...compareFields(child), ...compareVolumes(records, inventory.hello.volumes)];
   return {
     kept: withWholeApplications(context.state, result.kept),
     differences: truncate([...new Set([...result.differences, ...others])]),
@@ -137,6 +123,11 @@ function compareInstance(
   else if (change === 'settings') note(`gets other settings (${fields})`);
   if (restart !== undefined && restart !== item.restart) note('restarts');
   if (item.isStopped !== (stop !== undefined)) note(stop ? 'is stopped' : 'is started again');
+  const { pins = [] } = ordersForChild(ordersOf(state, service), name);
+  const [before, after] = [item.pins ?? [], pins.map(({ site }) => site)];
+  for (const site of new Set([...before, ...after]))
+    if (before.includes(site) !== after.includes(site))
+      note(`is ${after.includes(site) ? 'pinned' : 'no longer pinned'} at ${site || name}`);
   if (problem === null || running !== undefined)
     result.kept.push({
       ...instance,
@@ -205,31 +196,6 @@ function isSelected(
   // A drain moves an instance only once it has a successor, and leaves one with volumes in place.
   const undrained = isForEachPlace(spec) ? member : { ...member, draining: false };
   return new PlaceFinder().placesOf(spec, demand, [undrained], () => candidate).size > 0;
-}
-
-function compareContents({ context, inventory: { hello }, member }: ComparedChild): string[] {
-  const present = new Map(hello.contents?.map(({ digest, id }) => [id, digest]));
-  const wanted = wantedContents(context.state, member, {
-    summary: hello.summary,
-    sentContents: present,
-  });
-  return [...new Set([...present.keys(), ...wanted.keys()])].flatMap((id) => {
-    if (wanted.get(id)?.digest === present.get(id)) return [];
-    const change = !wanted.has(id) ? 'removed' : present.has(id) ? 'replaced' : 'added';
-    return `the files of ${id.toLowerCase().replace('/', ' ')} are ${change}`;
-  });
-}
-
-function compareTasks({ context, inventory, member }: ComparedChild): string[] {
-  const { tasks = [] } = inventory.hello;
-  const wanted = new Set(featureProgramsOn(context.state, member.record.name).map(({ id }) => id));
-  const present = new Set(tasks.map(({ id }) => id));
-  return [
-    ...tasks.flatMap(({ id, outcome }) =>
-      outcome || wanted.has(id) ? [] : `task attempt ${id} stops`,
-    ),
-    ...[...wanted].flatMap((id) => (present.has(id) ? [] : `task attempt ${id} may run again`)),
-  ];
 }
 
 export function compareVolumes(

@@ -1,12 +1,18 @@
 /** Keeps the revocations at the sites, and exchanges inventories after a restore. */
 
 import { isEqual } from '../../../core/base/equal.ts';
-import { type InventoryItem, reportInventory } from '../../../core/model/messages/inventory.ts';
+import {
+  type InventoryItem,
+  type KeptSettings,
+  noteSettings,
+  reportInventory,
+} from '../../../core/model/messages/inventory.ts';
 import type { DesiredMessage, Hello, UpMessage } from '../../../core/model/messages/messages.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { FeatureController, OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { activeAssignments, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+import { storedSettingsOf } from './desired-fields.ts';
 import { HeldChildren } from './held-children.ts';
 import type { UnknownMember } from './schema.ts';
 import { recoveryOf } from './state.ts';
@@ -29,6 +35,7 @@ export const recovery: OrchestratorFeature<InheritRevocations> = {
 class RecoveryController implements FeatureController {
   readonly #context: OrchestratorContext;
   readonly #held: HeldChildren;
+  readonly #settings: KeptSettings = {};
   readonly #digests = new WeakMap<readonly string[], string>();
   /** The digest of the revocations that each site has announced or was sent. */
   readonly #ofSites = new Map<string, string | undefined>();
@@ -58,8 +65,11 @@ class RecoveryController implements FeatureController {
 
   desiredReceived(message: DesiredMessage): void {
     if (message.revocations) this.#received = message.revocations;
+    noteSettings(this.#settings, message);
     if (message.inventoryFrom === undefined) return;
-    const report = reportInventory(message, listAssignments(this.#context.state));
+    const { state } = this.#context;
+    const settings = { ...this.#settings, ...storedSettingsOf(state) };
+    const report = reportInventory(message, listAssignments(state), settings);
     const revocations = [...(this.#inherited ?? [])];
     this.#context.emit({ type: 'sendToParent', message: { ...report, revocations } });
   }
@@ -125,6 +135,7 @@ function listAssignments(state: OrchestratorState): InventoryItem[] {
         service: service.service,
         spec: wantedSpec(service, assignment),
         restart: service.parentRestart,
+        pins: service.parentOrders?.pins?.map(({ site }) => site),
         isStopped:
           service.parentStop !== undefined && service.parentStop.id !== service.overriddenStop,
       })),

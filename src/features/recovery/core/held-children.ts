@@ -2,7 +2,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
-import type { InventoryItem } from '../../../core/model/messages/inventory.ts';
+import type { InventoryItem, KeptSettings } from '../../../core/model/messages/inventory.ts';
 import { keyIdOf } from '../../../core/model/messages/membership.ts';
 import type { Hello, Report, UpMessage } from '../../../core/model/messages/messages.ts';
 import { storedSpecSchema } from '../../../core/model/spec/stored-spec.ts';
@@ -19,6 +19,7 @@ export interface Inventory {
   readonly hello: Hello;
   readonly items: InventoryItem[];
   revocations: readonly string[];
+  settings?: KeptSettings | undefined;
   length: number;
 }
 
@@ -79,6 +80,7 @@ export class HeldChildren {
     if (sequence !== inventory.items.length + 1) return; // the broker has repeated a part
     inventory.length += JSON.stringify(part).length;
     inventory.revocations = revocations;
+    inventory.settings = part.settings;
     for (const item of part.items) {
       const spec = tolerant(storedSpecSchema).safeParse(item.spec).data;
       if (!spec || inventory.length > recoveryLimits.inventoryLength) {

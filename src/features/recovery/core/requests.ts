@@ -18,12 +18,12 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { authorityOf } from '../../../services/authority/core/state.ts';
 import { versionOf } from '../../../services/rollouts/core/versions.ts';
 import { ordersOf } from '../../../services/waves/core/orders.ts';
 import { adoptInstances, discardReplaced, type KeptInstance } from './adoption.ts';
+import { whyNotKeeper } from './protection.ts';
 import type { OrchestratorBackupSettings, UnknownMember } from './schema.ts';
-import { recoveryOf } from './state.ts';
+import { type BackupCopy, recoveryOf } from './state.ts';
 
 export interface RestoreAcceptance {
   readonly type: 'acceptRestore';
@@ -40,11 +40,18 @@ export interface RestoreAcceptance {
   readonly removals: readonly (readonly [key: string, site: string])[];
 }
 
+export interface BackupRun {
+  readonly type: 'recordBackupRun';
+  readonly problem: string | null;
+  readonly planStamps?: readonly string[];
+  readonly copies?: readonly BackupCopy[];
+}
+
 export type RecoveryRequest =
   | { readonly type: 'configureBackup'; readonly settings: OrchestratorBackupSettings }
   /** Changes nothing but the audit trail. `stored` is null for a new backup. */
   | { readonly type: 'downloadBackup'; readonly stored: { readonly site: string } | null }
-  | { readonly type: 'recordBackupRun'; readonly problem: string | null }
+  | BackupRun
   | { readonly type: 'admitUnknownMember'; readonly member: UnknownMember }
   | RestoreAcceptance;
 
@@ -61,9 +68,13 @@ export const RECOVERY_REQUESTS: RequestDefinitions<RecoveryRequest> = {
     audit: ({ settings: { recipient, schedule } }) => ({
       action: 'configure',
       subject: 'orchestrator/backup',
-      details: { recipient, ...schedule },
+      details: { recipient, ...schedule, ...(schedule?.to && { to: schedule.to.join() }) },
     }),
     apply(state, { settings }, changes) {
+      for (const name of settings.schedule?.to ?? []) {
+        const problem = whyNotKeeper(state, name);
+        if (problem !== null) return refuseRequest('invalid_request', problem);
+      }
       const recovery = recoveryOf(state);
       const before = recovery.settings?.recipient ?? settings.recipient;
       if (before !== settings.recipient)
@@ -89,13 +100,14 @@ export const RECOVERY_REQUESTS: RequestDefinitions<RecoveryRequest> = {
     ...forAdmins,
     needs: needsSystemWrite,
     audit: notAudited,
-    apply(state, { problem }, changes, atMs) {
+    apply(state, { copies, planStamps, problem }, changes, atMs) {
       const recovery = recoveryOf(state);
-      if (problem === null) recovery.lastStoredAtMs = atMs;
-      else if (problem !== recovery.lastRun?.problem)
+      if (copies?.length) recovery.lastStoredAtMs = Math.max(...copies.map((one) => one.atMs));
+      if (problem !== null && problem !== recovery.lastRun?.problem)
         changes.event('orchestrator', `the scheduled backup failed: ${problem}`, 'warning');
       recovery.lastRun = { atMs, problem };
-      recovery.keyRevision = authorityOf(state).revision;
+      recovery.planStamps = planStamps;
+      recovery.copies = copies;
       return ok({ effect: 'changed', name: state.name });
     },
   },

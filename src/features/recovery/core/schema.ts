@@ -1,11 +1,19 @@
 /** The settings of an orchestrator's backups, and the views of backups and restores. */
 import * as z from 'zod/mini';
-import { boundedString } from '../../../core/base/length-checks.ts';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { CHILD_KINDS } from '../../../core/model/messages/membership.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
+import { recoveryLimits } from './limits.ts';
+
+export const DEFAULT_SCHEDULE = { cron: '0 3 * * *', timeZone: 'UTC', keep: 14 };
+/** The names of the images that a downloaded backup lacks, URL-encoded. */
+export const MISSING_IMAGES_HEADER = 'tendril-missing-images';
+
+export const recipientSchema = z.string().check(z.regex(/^age1[a-z0-9]{58}$/));
 
 export const backupSettingsSchema = z.strictObject({
   /** The public half of the recovery key. */
-  recipient: z.string().check(z.regex(/^age1[a-z0-9]{58}$/)),
+  recipient: recipientSchema,
   /** Shows that the recovery key was set up for this orchestrator (restore/no-forgery). */
   endorsement: z.string().check(z.regex(/^[0-9a-f]{64}$/)),
   schedule: z.optional(
@@ -14,10 +22,31 @@ export const backupSettingsSchema = z.strictObject({
       timeZone: boundedString(64),
       /** How many backups the store keeps. */
       keep: z.int().check(z.minimum(1), z.maximum(100)),
+      /** The sites or nodes that keep the latest backups, besides the store. */
+      to: z.optional(z.array(nameSchema).check(maxItems(recoveryLimits.backupKeepers))),
     }),
   ),
 });
 export type OrchestratorBackupSettings = z.output<typeof backupSettingsSchema>;
+
+const protectionSchema = z.strictObject({
+  /** Whether `problem` needs attention, because this is a root with sites. */
+  isRequired: z.boolean(),
+  /** Why the orchestrator could not be restored after the loss of its machine, and what to do. */
+  problem: z.nullable(z.string()),
+  /** The latest usable backup at each place. */
+  copies: z.array(
+    z.strictObject({
+      place: z.string(),
+      atMs: z.number(),
+      isOffMachine: z.boolean(),
+      missingImages: z.array(z.string()),
+    }),
+  ),
+  /** Whether the backup store, with the copies of volumes, would be lost with this machine. */
+  isStoreOnOwnDisk: z.boolean(),
+});
+export type BackupProtection = z.output<typeof protectionSchema>;
 
 export const backupStatusSchema = z.strictObject({
   /** The name of the orchestrator, and the fingerprint of its CA certificate. */
@@ -27,6 +56,7 @@ export const backupStatusSchema = z.strictObject({
   /** The last scheduled backup. `problem` is null if it has succeeded. */
   lastRun: z.nullable(z.strictObject({ atMs: z.number(), problem: z.nullable(z.string()) })),
   lastStoredAtMs: z.nullable(z.number()),
+  protection: protectionSchema,
 });
 export type OrchestratorBackupStatus = z.output<typeof backupStatusSchema>;
 

@@ -4,12 +4,27 @@ import { isLoginToken } from '../../../core/orchestrator/access/token-requests.t
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorBackupSettings, OrchestratorBackupStatus } from './schema.ts';
 
+/** The latest backup at one place. */
+export interface BackupCopy {
+  /** See `BackupPlace.id`. */
+  readonly place: string;
+  /** Its name in a store, or its hash at a member. */
+  readonly file: string;
+  /** See `PreparedBackup.digest`. */
+  readonly digest: string;
+  /** See `keyStampOf`. The backup of a rotation is usable both before and after it. */
+  readonly keyStamps: readonly string[];
+  readonly atMs: number;
+  readonly missingImages: string[];
+}
+
 interface StoredRecovery {
   settings?: OrchestratorBackupSettings;
   lastRun?: OrchestratorBackupStatus['lastRun'];
   lastStoredAtMs?: number;
-  /** The authority's `revision` at the last run. A backup with replaced keys is of no use. */
-  keyRevision?: number | undefined;
+  /** What the last run was for (`planStampOf`). */
+  planStamps?: readonly string[] | undefined;
+  copies?: readonly BackupCopy[] | undefined;
   /** The parent's `revocations`, kept in case the parent is restored. */
   parentRevocations?: readonly string[];
   restore?: {
@@ -42,6 +57,7 @@ export function recoveryOf(state: OrchestratorState): StoredRecovery {
 export function holdRestoredState(state: OrchestratorState, backupAtMs: number): void {
   const recovery = recoveryOf(state);
   recovery.restore = { backupAtMs, removals: recovery.restore?.removals ?? [] };
+  recovery.lastRun = null;
   for (const member of state.children.values()) member.record = { ...member.record, isHeld: true };
   for (const token of state.tokens.values())
     if (token.role === 'enrol') state.tokens.set(token.id, { ...token, claimsNoSerial: true });

@@ -2,15 +2,16 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { unescape as decodeQuery } from 'node:querystring';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
-import { ApiClient } from '../../../cli/api/api-client.ts';
-import { isStoreLocal } from '../../../cli/api/backup-store.ts';
 import { fetchCaHistory } from '../../../cli/api/ca-history.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { confirmOverwrite } from '../../../cli/confirm/confirm-overwrite.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { loadConfig } from '../../../cli/context/config-file.ts';
+import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import { formatTable } from '../../../cli/output/table.ts';
@@ -21,15 +22,23 @@ import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { fingerprintOfCa, lineageOf } from '../../../formats/pinned-ca.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
+import { formatBackupStatus, readBackupStatus, warnOfMissingImages } from '../cli/backup-status.ts';
 import {
-  backupStatusSchema,
+  DEFAULT_SCHEDULE,
+  MISSING_IMAGES_HEADER,
   type OrchestratorBackupStatus,
   storedBackupsSchema,
 } from '../core/schema.ts';
 import { createRecoveryKey, endorseAuthority, readRecoveryKey } from './recovery-key.ts';
 
+const POLL_MS = 250;
+const NOTICE_MS = 5_000;
+/** The backup continues after this time, and `tendril backup status` shows its outcome. */
+const FIRST_BACKUP_MS = 600_000;
+
 interface SetupFlags {
   readonly key: string;
+  readonly to?: string;
   readonly replaceKey?: true;
   readonly schedule?: string | false;
   readonly timeZone?: string;
@@ -49,35 +58,37 @@ export function register(program: Command, shell: Shell): void {
       withTransport(shell, backup, async (transport) => {
         refuseMistypedCommand(backup, file);
         await confirmOverwrite(shell, file);
-        await save(
-          await transport.forward('POST', '/v1/backup/file', {}),
-          resolve(shell.cwd, file),
-        );
+        const response = await transport.forward('POST', '/v1/backup/file', {});
+        await save(response, resolve(shell.cwd, file));
         shell.stdout.write(`Wrote ${file}.\n`);
+        const missing = decodeQuery(String(response.headers[MISSING_IMAGES_HEADER] ?? ''));
+        shell.stderr.write(warnOfMissingImages(missing));
       }),
   );
 
   const setup = backup
     .command('setup')
     .description(
-      'Gives the orchestrator the public half of the recovery key, and sets its schedule.',
+      'Protects the orchestrator against the loss of its machine.\n\n' +
+        'Creates the recovery key here, and gives the orchestrator only its public half. A backup then goes to the backup store if that is on another machine, and to the members in --to: at once, and every night.',
     )
     .requiredOption('--key <file>', 'file with the recovery key; created if it does not exist')
+    .option('--to <names>', 'sites or nodes that keep the encrypted backups, separated by commas')
     .option('--replace-key', 'allow another key than the current one')
-    .option('--schedule <cron>', 'when to send a backup to the backup store, such as "0 3 * * *"')
+    .option('--schedule <cron>', 'when to take a backup; initially "0 3 * * *"')
     .option('--no-schedule', 'end the scheduled backups')
     .option('--time-zone <name>', 'time zone of the schedule; initially UTC')
-    .option('--keep <count>', 'how many scheduled backups to keep; initially 14', wholeNumber);
-  addExamples(setup, 'tendril backup setup --key recovery.key --schedule "0 3 * * *"').action(
+    .option('--keep <count>', 'how many backups the store keeps; initially 14', wholeNumber);
+  addExamples(setup, 'tendril backup setup --key recovery.key --to ulm,graz').action(
     (flags: SetupFlags) =>
       withTransport(shell, setup, (transport) => setUp(transport, shell, flags)),
   );
 
   const status = backup
     .command('status')
-    .description('Shows the public recovery key, the schedule and the last scheduled backup.');
+    .description('Shows whether the orchestrator can be restored, and where its backups are.');
   addExamples(status, 'tendril backup status').action(async () => {
-    shell.stdout.write(formatStatus(await withTransport(shell, status, readStatus)));
+    shell.stdout.write(formatBackupStatus(await withTransport(shell, status, readBackupStatus)));
   });
   addStoreCommands(backup, shell);
 }
@@ -155,10 +166,6 @@ function explainFailedFetch(error: unknown, { program }: ApiTransport, site?: st
   );
 }
 
-async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupStatus> {
-  return accept(backupStatusSchema, await transport.json('GET', '/v1/backup'));
-}
-
 /** An earlier file at `path` stays until the new one is complete. */
 async function save(response: AsyncIterable<Uint8Array>, path: string): Promise<void> {
   await replaceFile(path, response, { isSharedFolder: true }).catch((error: unknown) => {
@@ -186,7 +193,13 @@ async function checkClaimedName(transport: ApiTransport, shell: Shell, name: str
 }
 
 async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): Promise<void> {
-  const { authority, name, settings } = await readStatus(transport);
+  if (flags.schedule === false && flags.to)
+    throw new CodedError(
+      'invalid_request',
+      'members get only scheduled backups; omit --no-schedule',
+    );
+  const status = await readBackupStatus(transport);
+  const { authority, name, settings } = status;
   await checkClaimedName(transport, shell, name);
   const path = resolve(shell.cwd, flags.key);
   const mayChangeKey = settings === null || flags.replaceKey;
@@ -207,39 +220,40 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
   const key = await readRecoveryKey(path);
   if (!mayChangeKey && key.recipient !== settings.recipient)
     throw new HintedError('conflict', `${name} has another recovery key`, [], hint);
-  const before = settings?.schedule;
-  const {
-    keep = before?.keep ?? 14,
-    schedule: cron = before?.cron,
-    timeZone = before?.timeZone ?? 'UTC',
-  } = flags;
   const body = {
     recipient: key.recipient,
     endorsement: endorseAuthority(key, name, authority),
-    schedule: typeof cron === 'string' ? { cron, timeZone, keep } : undefined,
+    schedule: chooseSchedule(flags, status),
   };
   await transport.json('PUT', '/v1/backup', { body });
-  shell.stdout.write(formatStatus(await readStatus(transport)));
-  if (body.schedule && (await isStoreLocal(new ApiClient(transport))))
-    shell.stderr.write(
-      `warning: scheduled backups are stored on ${name}, and would be lost with it\n  hint: Store them in S3: docs/how-to/backup-stores.md\n`,
-    );
+  const result = await awaitFirstBackup(transport, shell);
+  shell.stdout.write(formatBackupStatus(result));
+  if (result.lastRun?.problem && result.protection.problem !== null) throw new Exit('failed');
 }
 
-function formatStatus({
-  lastRun,
-  lastStoredAtMs,
-  name,
-  settings,
-}: OrchestratorBackupStatus): string {
-  const { recipient = 'none; run tendril backup setup', schedule } = settings ?? {};
-  const timeOf = (ms: number) => new Date(ms).toISOString();
-  const lines = [
-    `Orchestrator:  ${name}`,
-    `Recovery key:  ${recipient}`,
-    `Schedule:      ${schedule ? `${schedule.cron} (${schedule.timeZone}), keeping ${schedule.keep}` : 'none'}`,
-    `Last stored:   ${lastStoredAtMs === null ? 'never' : timeOf(lastStoredAtMs)}`,
-    ...(lastRun?.problem ? [`Failed:        ${timeOf(lastRun.atMs)}: ${lastRun.problem}`] : []),
-  ];
-  return printable(`${lines.join('\n')}\n`);
+/** Without a place off the machine, a schedule that nobody has asked for would only fill the disk. */
+function chooseSchedule(flags: SetupFlags, { protection, settings }: OrchestratorBackupStatus) {
+  const before = settings?.schedule;
+  const to =
+    flags.to === undefined ? before?.to : [...new Set(flags.to.split(',').filter(Boolean))];
+  const hasPlace = Boolean(to?.length) || !protection.isStoreOnOwnDisk;
+  if (flags.schedule === false || !(flags.schedule || before || hasPlace)) return undefined;
+  const { cron, keep, timeZone } = before ?? DEFAULT_SCHEDULE;
+  return {
+    cron: flags.schedule ?? cron,
+    timeZone: flags.timeZone ?? timeZone,
+    keep: flags.keep ?? keep,
+    to,
+  };
+}
+
+async function awaitFirstBackup(transport: ApiTransport, shell: Shell) {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const status = await readBackupStatus(transport);
+    if (!status.settings?.schedule || status.lastRun || waitedMs >= FIRST_BACKUP_MS) return status;
+    if (waitedMs === NOTICE_MS) shell.stderr.write('Waiting for the first backup.\n');
+    await delay(POLL_MS, undefined, { signal: shell.interrupted }).catch(() => {
+      throw new Exit('interrupted');
+    });
+  }
 }

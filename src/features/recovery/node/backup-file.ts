@@ -35,6 +35,8 @@ export const backupManifestSchema = z.object({
   format: z.int(),
   endorsement: z.string(),
   documents: z.record(z.string(), z.string()),
+  /** The pushed images that were too large or damaged. */
+  missingImages: z.optional(z.array(z.string())),
 });
 export type BackupManifest = z.output<typeof backupManifestSchema>;
 

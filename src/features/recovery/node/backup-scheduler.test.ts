@@ -15,12 +15,14 @@ test('backups start at once, follow the schedule, retry, and pause after a resto
     clock,
     state,
     claimLead: () => true,
-    async store() {
-      if (hours.push(new Date(clock.nowMs()).getUTCHours()) === 2) throw new Error('no uplink');
+    async send() {
+      const hour = new Date(clock.nowMs()).getUTCHours();
+      hours.push(hour);
+      return { copies: [], problems: hour === 3 ? ['no uplink'] : [] };
     },
-    async record(problem) {
+    async record(run) {
       root.nowMs = clock.nowMs();
-      return must(root.request({ type: 'recordBackupRun', problem }), 'a response');
+      return must(root.request(run), 'a response');
     },
   });
   const passHours = async (count: number) => {
@@ -36,7 +38,7 @@ test('backups start at once, follow the schedule, retry, and pause after a resto
   holdRestoredState(state, 0);
   await passHours(3);
   await scheduler.stop();
-  expect(hours).toEqual([0, 3, 4, 6]);
+  expect(hours).toEqual([0, 3, 3, 3, 3, 4, 6]);
   const messages = root.core.eventsAfter(0).map(({ message }) => message);
   expect(messages).toContain('the scheduled backup failed: no uplink');
 });

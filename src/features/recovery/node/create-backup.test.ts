@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { listBlobs } from './create-backup.ts';
 
-test('a backup has the latest intact pushed images that fit into 2 GiB', async () => {
+test('a backup has the latest intact pushed images that fit, and names the others', async () => {
   const root = new TestOrchestrator();
   // The size of each image's own layer in MiB, the oldest first.
   const images = new Map(Object.entries({ small: 1, old: 600, new: 600, damaged: 1, pulled: 1 }));
@@ -20,18 +20,22 @@ test('a backup has the latest intact pushed images that fit into 2 GiB', async (
     bytes: mib * 2 ** 20,
     executable: false,
   });
-  const sizes = await listBlobs({
-    state: root.core.state,
-    blobs: {
-      filesOf: async ({ sha256 }) => [
-        fileOf('base', 1024),
-        fileOf(`${sha256} layer`, images.get(sha256)),
-      ],
-      verify: async (sha256) => sha256 !== 'damaged layer',
-      has: async () => true,
-      obtain: async () => undefined,
-      read: async () => Readable.from([]),
+  const { missingImages, sizes } = await listBlobs(
+    {
+      state: root.core.state,
+      blobs: {
+        filesOf: async ({ sha256 }) => [
+          fileOf('base', 1024),
+          fileOf(`${sha256} layer`, images.get(sha256)),
+        ],
+        verify: async (sha256) => sha256 !== 'damaged layer',
+        has: async () => true,
+        obtain: async () => undefined,
+        read: async () => Readable.from([]),
+      },
     },
-  });
+    2 * 1024 ** 3,
+  );
+  expect(missingImages).toEqual(['damaged', 'old']);
   expect([...sizes.keys()]).toEqual(['new', 'base', 'new layer', 'small', 'small layer']);
 });

@@ -13,7 +13,7 @@ import { writeText } from '../../../server/documents.ts';
 import { ReplicaIdentity } from '../../../server/replica/replica-identity.ts';
 import { writeProfile } from '../../../server/up/profile.ts';
 import { recoveryOf } from '../core/state.ts';
-import { createBackup } from './create-backup.ts';
+import { prepareBackup } from './create-backup.ts';
 import {
   createRecoveryKey,
   endorseAuthority,
@@ -73,9 +73,9 @@ async function backUp({ directory, endorsement, name }: typeof root, stored = te
     obtain: async () => undefined,
     read: async () => Readable.from([Buffer.from(stored)]),
   };
-  return buffer(
-    await createBackup({ blobs, state }, { directory, protocol: 1, software: '1.0.0' }, 0),
-  );
+  const settings = { directory, protocol: 1, software: '1.0.0' };
+  const backup = await prepareBackup({ blobs, state }, settings, { createdAtMs: 0, maxBytes: 0 });
+  return buffer(await backup.open());
 }
 
 async function expectRefusal(content: Buffer, code: string, init = {}): Promise<void> {

@@ -1,39 +1,9 @@
-/** Backups in a backup store: sends one there, and reads one from S3 without an orchestrator. */
-import { rm, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+/** Reads a backup from S3 without an orchestrator. */
 import type { Shell } from '../../../cli/shell.ts';
 import { parseUrl } from '../../../core/base/urls.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { replaceFile } from '../../../io/replace-file.ts';
 import { ARCHIVE_FILE, ARCHIVES, folderOfSite } from '../../backups/core/copies/layout.ts';
-import type { BackupArchives } from '../../backups/node/copies/archives.ts';
 import { S3Storage } from '../../backups/node/copies/s3-storage.ts';
-import { recoveryLimits } from '../core/limits.ts';
-
-export async function storeBackup(
-  archives: BackupArchives,
-  file: AsyncIterable<Uint8Array>,
-  init: { readonly directory: string; readonly keep: number; readonly nowMs: number },
-  signal: AbortSignal,
-): Promise<void> {
-  const { directory, keep, nowMs } = init;
-  async function* whileSpaceLasts() {
-    for await (const chunk of file) {
-      signal.throwIfAborted();
-      const { bavail, bsize } = await statfs(directory);
-      if (bavail * bsize < recoveryLimits.backupFreeBytes)
-        throw new CodedError('disk_full', `no space for a temporary backup in ${directory}`);
-      yield chunk;
-    }
-  }
-  const path = join(directory, 'outgoing-backup');
-  try {
-    await replaceFile(path, whileSpaceLasts(), { isDurable: false });
-    await archives.put(nameAt(nowMs), path, keep, signal);
-  } finally {
-    await rm(path, { force: true });
-  }
-}
 
 /** `address` is `s3:ENDPOINT/BUCKET/PREFIX`, as for restic. Without a name, reads the latest. */
 export async function* readFromS3(
@@ -71,6 +41,6 @@ export async function* readFromS3(
   yield* file;
 }
 
-function nameAt(ms: number): string {
+export function nameAt(ms: number): string {
   return new Date(ms).toISOString().replace(/[-:]/g, '');
 }

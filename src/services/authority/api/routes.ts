@@ -50,7 +50,8 @@ function addUserRoutes(api: Api, { view }: AuthorityComponents): void {
       schema: {
         operationId: 'rotateAuthority',
         summary: 'Replaces the CA, the key that seals secrets, and the keys of all members',
-        description: 'Needs every permission.',
+        description:
+          'Needs every permission. Without `now`, responds after a backup has left the machine.',
         tags,
         body: rotationOrderSchema,
         response: { 200: outcomeSchema },

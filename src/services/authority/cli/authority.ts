@@ -20,17 +20,20 @@ import { pinCurrentCa, switchToken } from './rotate-token.ts';
 /** A replica switches to the new CA shortly after the log entry. */
 const SWITCH_CHECKS = 50;
 const SWITCH_CHECK_MS = 200;
+/** The orchestrator responds after its backup has left the machine. */
+const BACKUP_MS = 3_600_000;
 
 export function addRotationCommands(group: Command, shell: Shell): void {
   const rotate = group
     .command('rotate')
     .description(
       'Replaces the CA, the key that seals secrets, and the keys of all members. ' +
-        'No instance restarts, tokens stay valid, and offline members catch up when they return.',
+        'No instance restarts, tokens stay valid, and offline members catch up when they return.\n\n' +
+        'Members refuse earlier backups afterwards, so a new one is taken first. The rotation is refused if that cannot leave the machine.',
     )
     .option(
       '--now',
-      'after a compromise: also revoke all login and join tokens, create an admin token (except with --site), and require approval for offline members',
+      'after a compromise: wait for no backup, revoke all login and join tokens, create an admin token (except with --site), and require approval for offline members',
     );
   addExamples(rotate, 'tendril authority rotate', 'tendril authority rotate --now').action(
     ({ now }: { readonly now?: boolean }) => rotateAuthority(shell, rotate, now),
@@ -72,11 +75,12 @@ async function rotateAuthority(shell: Shell, command: Command, now: boolean | un
     const { generation } = await readAuthority(transport);
     await transport.json('POST', '/v1/authority/rotate', {
       body: { generation, keptToken: kept?.id, now },
+      waitMs: now ? 0 : BACKUP_MS,
     });
     shell.stderr.write(
       `Rotated the CA to generation ${generation + 1}.${now ? ' Earlier login and join tokens are revoked.' : ''}\n` +
         `Follow the members with: ${transport.program} authority status\n` +
-        `Members will refuse earlier backups, so take a new one: ${transport.program} backup FILE\n`,
+        `Members refuse earlier backups. ${now ? 'Make sure that a new one leaves the machine' : 'See where the current one is'}: ${transport.program} backup status\n`,
     );
     const history =
       transport.cluster.length === 0 && (await awaitNewCa(shell, transport, generation));

@@ -14,7 +14,7 @@ interface StoredAuthority {
   cutOffs?: number;
   /** This cluster's latest identity at its parent, sealed for the voters. */
   parentIdentity?: { readonly formerKey: string; readonly sealed: string };
-  /** Counts the changes of `history` and `parentIdentity`, each of which needs a new backup. */
+  /** Counts the changes of `history` and `parentIdentity`, each of which may need a backup. */
   revision?: number;
 }
 

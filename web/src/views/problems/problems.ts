@@ -6,6 +6,7 @@ import { formatChildState } from '../../../../src/core/model/child-state.ts';
 import { describeCondition, problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
+import type { OrchestratorBackupStatus } from '../../../../src/features/recovery/core/schema.ts';
 import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
@@ -20,6 +21,7 @@ import { applications, children, chosen, status } from '../../state/live.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { clusterHref, findSite, nodeHref, offlineSiteOf, sites } from '../../state/places.ts';
 import { href } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { isCoveredByApplication } from '../applications/failed-updates.ts';
 import { isUnplaced } from '../services/unplaced.ts';
 
@@ -54,14 +56,24 @@ const watchedProblems = computed((): OpenProblem[] => {
  */
 export function useProblems(nodes?: NodeList): OpenProblem[] {
   const alerts = usePolling<{ items: ActiveAlert[] }>('/v1/active-alerts', ALERTS_MS).value?.items;
+  const backupPath = may('system.read') ? '/v1/backup' : null;
+  const backup = usePolling<OrchestratorBackupStatus>(backupPath, ALERTS_MS).value;
   const bySubject = new Map<string, OpenProblem>();
   for (const problem of [
     ...watchedProblems.value,
     ...(nodes ? nodeProblems(nodes) : []),
+    ...(backup ? backupProblem(backup) : []),
     ...(alerts ?? []).flatMap(alertProblem),
   ])
     if (!bySubject.has(problem.subject)) bySubject.set(problem.subject, problem);
   return [...bySubject.values()].sort((a, b) => severityOf(b.health) - severityOf(a.health));
+}
+
+function backupProblem({ name, protection }: OrchestratorBackupStatus): OpenProblem[] {
+  const { isRequired, problem: detail } = protection;
+  if (!isRequired || detail === null) return [];
+  const [subject, title] = [`orchestrator/${name}`, `Orchestrator ${name} is unprotected`];
+  return [{ subject, health: 'warning', title, detail, href: href('events') }];
 }
 
 function parentProblem(): OpenProblem[] {

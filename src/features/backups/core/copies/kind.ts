@@ -26,7 +26,7 @@ export const backupStoreKind: ResourceKind<BackupStoreSpec, BackupStoreView, Sea
   columns: [
     {
       head: 'STORAGE',
-      value: ({ spec: { s3 } }) => (s3 ? `s3://${s3.bucket}/${s3.prefix}` : 'folder'),
+      value: ({ spec: { s3 } }) => (s3 ? `s3://${s3.bucket}/${s3.prefix}` : 'folder (single copy)'),
     },
     { head: 'RETAIN', value: ({ spec }) => spec.retain },
     { head: 'QUOTA', value: ({ spec }) => spec.siteQuota },
