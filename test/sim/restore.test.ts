@@ -313,6 +313,8 @@ test('restore/no-unseen-field: the review names pins and settings that would cha
   });
   await change();
   expect(fleet.differences).toEqual({ a: [], b: [] });
+  await shops.release('2');
+  expect(fleet.differences).toMatchObject({ a: { length: 2 }, b: [] });
 });
 
 test('the review names the labels that a node would lose, also after its restart', async () => {

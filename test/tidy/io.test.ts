@@ -25,6 +25,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'fetch.ts': 'resumable downloads',
   'files.ts': 'moves a file of a backup into place after a resumable transfer',
   'image-volumes.ts': 'folders',
+  'kept-backups.ts': 'moves the earlier backups along to their next names',
   'layer-store.ts': 'folders',
   'lease-file.ts': 'synchronously on a tmpfs, before the program gets its response',
   'local-snapshots.ts': 'repositories',

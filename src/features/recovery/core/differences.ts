@@ -111,7 +111,10 @@ function compareInstance(
   const running = [wanted, ...earlier.sort((a, b) => b - a)].find(
     (one) => changeOf(item.spec, sentWith(one).spec) !== 'instances',
   );
-  const { restart, spec, stop } = sentWith(wanted);
+  const { pins = [] } = ordersForChild(ordersOf(state, service), name);
+  const pin = pins.find(({ site }) => site === '');
+  const pinned = service.owner === 'user' ? earlier.find((one) => one === pin?.version) : undefined;
+  const { restart, spec, stop } = sentWith(pinned ?? wanted);
   const problem = problemAtChild(wantedSpec(service), pathOfChild(state, name));
   const change = changeOf(item.spec, spec);
   const fields = listNames(
@@ -123,15 +126,14 @@ function compareInstance(
   else if (change === 'settings') note(`gets other settings (${fields})`);
   if (restart !== undefined && restart !== item.restart) note('restarts');
   if (item.isStopped !== (stop !== undefined)) note(stop ? 'is stopped' : 'is started again');
-  const { pins = [] } = ordersForChild(ordersOf(state, service), name);
-  const [before, after] = [item.pins ?? [], pins.map(({ site }) => site)];
+  const [before, after] = [item.pins ?? [], pin ? [''] : pins.map(({ site }) => site)];
   for (const site of new Set([...before, ...after]))
     if (before.includes(site) !== after.includes(site))
       note(`is ${after.includes(site) ? 'pinned' : 'no longer pinned'} at ${site || name}`);
   if (problem === null || running !== undefined)
     result.kept.push({
       ...instance,
-      generation: running ?? wanted,
+      generation: running ?? pinned ?? wanted,
       isCurrent: running === wanted,
       isReplaced: running === undefined,
     });

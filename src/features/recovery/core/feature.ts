@@ -12,6 +12,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { FeatureController, OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { activeAssignments, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+import { pinnedSitesIn } from '../../../services/waves/core/orders.ts';
 import { storedSettingsOf } from './desired-fields.ts';
 import { HeldChildren } from './held-children.ts';
 import type { UnknownMember } from './schema.ts';
@@ -135,7 +136,7 @@ function listAssignments(state: OrchestratorState): InventoryItem[] {
         service: service.service,
         spec: wantedSpec(service, assignment),
         restart: service.parentRestart,
-        pins: service.parentOrders?.pins?.map(({ site }) => site),
+        pins: pinnedSitesIn(service.parentOrders),
         isStopped:
           service.parentStop !== undefined && service.parentStop.id !== service.overriddenStop,
       })),

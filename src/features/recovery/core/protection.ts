@@ -104,7 +104,7 @@ export function findObstacle(state: OrchestratorState): string | null {
 
 /**
  * Whether an ordinary rotation needs its backup first. Without a recovery key there is no backup
- * to lose, and without members nobody refuses an earlier one.
+ * to lose, and only members refuse an earlier one.
  */
 export function doesRotationNeedBackup(state: OrchestratorState): boolean {
   const hasMembers = [...state.children.keys()].some((name) => !replicaNamed(state, name));

@@ -231,7 +231,7 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
   if (result.lastRun?.problem && result.protection.problem !== null) throw new Exit('failed');
 }
 
-/** Without a place off the machine, a schedule that nobody has asked for would only fill the disk. */
+/** Without a place off the machine, a default schedule would only fill the disk. */
 function chooseSchedule(flags: SetupFlags, { protection, settings }: OrchestratorBackupStatus) {
   const before = settings?.schedule;
   const to =

@@ -10,7 +10,11 @@ import { type CallNode, callNode } from '../../../io/node-client.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
-import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import type {
+  ReplicaFeature,
+  ReplicaFeatureComponents,
+} from '../../../server/orchestrator/replica-feature.ts';
+import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { copiesOnReplica } from '../../backups/node/copies/replica.ts';
 import { createRecoveryApi } from '../api/index.ts';
@@ -27,35 +31,9 @@ const RECONNECT_CHECK_MS = 200;
 
 export const recoveryOnReplica: ReplicaFeature = {
   create(components, settings) {
-    const { clock, core, driver, events, features, identity, pacer, parent } = components;
+    const { clock, core, events, identity, parent } = components;
     const { state } = core;
-    const blobs = features.get(artifactsOnReplica).service;
-    const prepare = async (saved: OrchestratorState, maxBytes: number) => {
-      const { prepareBackup } = await import('./create-backup.ts');
-      const init = { createdAtMs: clock.nowMs(), maxBytes };
-      return prepareBackup({ state: saved, blobs }, settings, init);
-    };
-    const { archives } = features.get(copiesOnReplica);
-    const dial = async (child: string) => {
-      for (let checks = 0; checks < RECONNECT_CHECKS; checks++) {
-        if (core.hasSession(child) || core.viaOf(child) !== null)
-          return dialChild(components, child);
-        await sleep(clock, RECONNECT_CHECK_MS);
-      }
-      throw new CodedError('unreachable', `${child} is offline`);
-    };
-    const callMember: CallNode = (...call) => callNode({ clock, dial }, ...call);
-    const scheduler = new BackupScheduler({
-      clock,
-      state,
-      claimLead: () => claimLead(components, settings.profile.leadership),
-      record: (run) => driver.submit(run),
-      async send(order) {
-        const { sendBackups } = await import('./send-backups.ts');
-        const init = { directory: settings.directory, nowMs: clock.nowMs() };
-        return sendBackups({ archives, callMember, pacer, prepare }, order, init);
-      },
-    });
+    const { archives, prepare, scheduler } = createBackups(components, settings);
     const keeper = createKeeper(
       { clock, endpoint: () => parent.endpoint(), name: () => state.name },
       settings.directory,
@@ -120,6 +98,38 @@ export const recoveryOnReplica: ReplicaFeature = {
     };
   },
 };
+
+function createBackups(components: ReplicaFeatureComponents, settings: NodeSettings) {
+  const { clock, core, driver, features, pacer } = components;
+  const { state } = core;
+  const blobs = features.get(artifactsOnReplica).service;
+  const prepare = async (saved: OrchestratorState, maxBytes: number) => {
+    const { prepareBackup } = await import('./create-backup.ts');
+    const init = { createdAtMs: clock.nowMs(), maxBytes };
+    return prepareBackup({ state: saved, blobs }, settings, init);
+  };
+  const { archives } = features.get(copiesOnReplica);
+  const dial = async (child: string) => {
+    for (let checks = 0; checks < RECONNECT_CHECKS; checks++) {
+      if (core.hasSession(child) || core.viaOf(child) !== null) return dialChild(components, child);
+      await sleep(clock, RECONNECT_CHECK_MS);
+    }
+    throw new CodedError('unreachable', `${child} is offline`);
+  };
+  const callMember: CallNode = (...call) => callNode({ clock, dial }, ...call);
+  const scheduler = new BackupScheduler({
+    clock,
+    state,
+    claimLead: () => claimLead(components, settings.profile.leadership),
+    record: (run) => driver.submit(run),
+    async send(order) {
+      const { sendBackups } = await import('./send-backups.ts');
+      const init = { directory: settings.directory, nowMs: clock.nowMs() };
+      return sendBackups({ archives, callMember, pacer, prepare }, order, init);
+    },
+  });
+  return { archives, prepare, scheduler };
+}
 
 /** Once a response has begun, its client only sees that the connection breaks. */
 async function* logFailure(file: AsyncIterable<Uint8Array>, logger: Logger) {

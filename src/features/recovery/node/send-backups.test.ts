@@ -144,8 +144,7 @@ test('a member gets a backup only after a change or a loss, and keeps three', as
 });
 
 test('rotation/backup-comes-first', async () => {
-  const { directory, offline, problem, root, runNext, scheduler, setUp, state } =
-    await startRoot();
+  const { directory, offline, problem, root, runNext, scheduler, setUp, state } = await startRoot();
   expect([state, new TestOrchestrator().core.state].map(doesRotationNeedBackup)).toEqual([
     true,
     false,

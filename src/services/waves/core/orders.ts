@@ -112,6 +112,11 @@ export function activationIn(orders = NO_ORDERS): SentAssignment['activation'] {
   return own.isUrgent && 'now';
 }
 
+/** The pinned sites in a cluster's orders. Its own pin arrives as undoing all later versions. */
+export function pinnedSitesIn({ pins = [], undone }: RolloutOrders = NO_ORDERS): string[] {
+  return undone?.last === Number.MAX_SAFE_INTEGER ? [OWN_NODES] : pins.map(({ site }) => site);
+}
+
 export function pinOfChild(state: OrchestratorState, service: ServiceRecord, child: string) {
   return ordersForChild(ordersOf(state, service), child).pins?.find(({ site }) => site === '');
 }
