@@ -188,7 +188,9 @@ describe('the state', () => {
     const job = { replicas: 0, backup: { keep: 30 } };
     site.request(applicationRequest('shop', { db: { volumes }, job }));
     site.converge(...NODES);
-    const snapshot = JSON.stringify(snapshotOf(site, []), (key, value) =>
+    const { child } = site.core.state.instancesOf('shop-db')[0] ?? expect.fail();
+    const sets = [...NODES.map((one) => setAt(one)), setAt(child ?? '', { owner: 'shop-db' })];
+    const snapshot = JSON.stringify(snapshotOf(site, sets), (key, value) =>
       key === 'backup' && Array.isArray(value) ? undefined : value,
     );
     const state = convert(JSON.parse(snapshot), []);

@@ -83,9 +83,9 @@ export interface VolumeFolders {
   /**
    * Returns the folders of an instance's volumes, creating new ones empty and writable by any of
    * its users. Rejects with `volume_missing`, without creating anything, if a previously used
-   * volume or host folder is gone or other data may be meant, and with `conflict` if a process may still have access to the
-   * volumes of a container. An empty volume gets all files of its seed, once. `isBorrowed`: a
-   * task mounts the volumes, which does not make them shared.
+   * volume or host folder is gone or other data may be meant, and with `conflict` if a process may
+   * still have access to the volumes of a container. An empty volume gets all files of its seed,
+   * once. `isBorrowed`: a task mounts the volumes, which does not make them shared.
    */
   place(
     assignment: DataAssignment,

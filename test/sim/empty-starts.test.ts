@@ -1,4 +1,4 @@
-/** No instance starts on empty storage without consent (data/no-silent-empty-start). */
+/** No instance starts on empty storage without consent (volumes/no-silent-empty-start). */
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -63,7 +63,9 @@ const usedVolumeSchema = z.object({
   /** `files`: it has had files. `varying`: a program has also been seen to empty it. */
   content: z.optional(z.enum(['files', 'varying'])),
   isCache: flag,
-  /** The host folders, newest first. They have no folder in the data directory, so `inode` is empty. */
+  /**
+   * The host folders, newest first. They have no folder in the data directory, so `inode` is empty.
+   */
   folders: z.optional(z.array(z.string())),
   watched: z.optional(z.array(watchedFolderSchema)),
 });
@@ -81,8 +83,8 @@ export function reportPaths(all: readonly string[] = []): Pick<VolumeReport, 'pa
 }
 
 /**
- * Moves the volumes of a machine that gets another name to `volumes/.former-ID`. Host folders cannot be
- * moved, so the next list, in `nextStore`, makes their services wait for a person.
+ * Moves the volumes of a machine that gets another name to `volumes/.former-ID`. Host folders
+ * cannot be moved, so the next list, in `nextStore`, makes their services wait for a person.
  */
 export async function setVolumesAside(
   directory: string,

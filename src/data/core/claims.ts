@@ -2,9 +2,9 @@
  * Binds instances to the records of their data. A copy stays at its child when its instance ends,
  * and the service's next instance is placed there.
  *
- *  - data/copies-keep-their-order: A service that shrinks keeps the copies with the lowest replica
- *    numbers, and one that grows gets the lowest free ones. The copy of a service's only instance
- *    is the first.
+ *  - volumes/copies-keep-their-order: A service that shrinks keeps the copies with the lowest
+ *    replica numbers, and one that grows gets the lowest free ones. The copy of a service's only
+ *    instance is the first.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
@@ -134,7 +134,7 @@ export function leaveVolumes(
     makeFirstCopy(state, ownerOf(state, instance), child);
 }
 
-/** Enforces data/copies-keep-their-order for a service with one instance. */
+/** Enforces volumes/copies-keep-their-order for a service with one instance. */
 function makeFirstCopy(state: OrchestratorState, owner: string, child: string): void {
   const records = state.volumes.of(owner).filter(({ users }) => !users);
   const [first] = records.sort(compareCopies);

@@ -40,7 +40,7 @@ export interface DataRecord extends Omit<VolumeReport, 'id' | 'state'> {
   leftBy?: string | undefined;
   /** The deletion has begun, so part of the data may be gone. */
   readonly isDeleting?: true | undefined;
-  /** A person has chosen to start empty in its place (data/no-silent-empty-start). */
+  /** A person has chosen to start empty in its place (volumes/no-silent-empty-start). */
   readonly isAbandoned?: true | undefined;
   /** The other names that have had the data, or that a person has given it to. */
   readonly aliases?: readonly string[] | undefined;

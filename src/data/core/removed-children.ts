@@ -1,7 +1,7 @@
 /**
  * What becomes of data whose child was removed.
  *
- *  - data/removal-loses-nothing: The services of a removed child's data wait, until the data has
+ *  - volumes/removal-loses-nothing: The services of a removed child's data wait, until the data has
  *    been restored at another child or a person has given it up.
  */
 import type { Changes } from '../../core/orchestrator/state/changes.ts';

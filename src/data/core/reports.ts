@@ -1,8 +1,8 @@
 /**
  * Updates the records of a child's data from its reports (ADR 0057).
  *
- *  - volumes/adopt-only-on-join: Data that a child was never assigned attracts a service only if the
- *    child reports it when it joins, or in its first report after a restore.
+ *  - volumes/adopt-only-on-join: Data that a child was never assigned attracts a service only if
+ *    the child reports it when it joins, or in its first report after a restore.
  */
 import { scopeOfVolume } from '../../core/access/scopes.ts';
 import { isEqual } from '../../core/base/equal.ts';

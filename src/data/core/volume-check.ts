@@ -3,8 +3,8 @@
  *
  *  - volumes/no-substitute-folder: No instance starts with a different folder in place of a volume
  *    that has been used, unless an operator has accepted the loss of that volume.
- *  - data/no-silent-empty-start: No instance gets new storage at a path where unmounted data of its
- *    namespace and site was last mounted, unless a person has chosen that.
+ *  - volumes/no-silent-empty-start: No instance gets new storage at a path where unmounted data of
+ *    its namespace and site was last mounted, unless a person has chosen that.
  */
 import { splitLevel } from '../../core/base/ids.ts';
 import type { KnownVolume, VolumeReport } from '../../core/model/messages/volume-ids.ts';
@@ -58,7 +58,7 @@ function describeProblem({ folder, id }: VolumeOnDisk): string {
   return id === null ? 'has no id file next to it' : 'belongs to another volume';
 }
 
-/** The unmounted data that new storage could be meant to be (data/no-silent-empty-start). */
+/** The unmounted data that new storage could be meant to be (volumes/no-silent-empty-start). */
 export function listMeantData(
   { isDisposable, path }: DataMount,
   known: readonly KnownVolume[] = [],

@@ -184,8 +184,8 @@ export interface GivenPlace {
 
 /**
  * Determines where the instance may run, given the existing volumes (state/exclusive-volumes,
- * volumes/follow-own-data). See places.ts for `place`. `given` has this round's placements, keyed by
- * instance.
+ * volumes/follow-own-data). See places.ts for `place`. `given` has this round's placements, keyed
+ * by instance.
  */
 export function volumePlaces(
   state: OrchestratorState,

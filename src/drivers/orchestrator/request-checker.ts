@@ -185,7 +185,7 @@ export class RequestChecker {
         details: [],
       });
     if (acceptsLoss) return null;
-    // The data of a removed node is still waited for (data/removal-loses-nothing). A site takes
+    // The data of a removed node is still waited for (volumes/removal-loses-nothing). A site takes
     // its records along, and a member of a formed cluster may hold any of that cluster's data.
     const isSite = state.children.get(child)?.record.kind === 'cluster';
     const cluster = isSite ? child : claimOn(state, child)?.cluster;

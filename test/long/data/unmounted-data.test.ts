@@ -1,4 +1,6 @@
-/** A per-site database is renamed, and is decided about at the root (data/no-silent-empty-start). */
+/**
+ * A per-site database is renamed, and is decided about at the root (volumes/no-silent-empty-start).
+ */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

@@ -26,8 +26,8 @@
  *    not replaced, whatever version it was started for, unless the user has asked for a restart.
  *  - reconcile/deleted-stays-deleted: A service that is applied while a deleted one of the same
  *    name is still stopping inherits neither its instances nor its versions.
- *  - volumes/follow-own-data: While there are volumes that no instance has, a new instance gets those
- *    that were in use last. If necessary, it waits for their node.
+ *  - volumes/follow-own-data: While there are volumes that no instance has, a new instance gets
+ *    those that were in use last. If necessary, it waits for their node.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -276,7 +276,7 @@ function keepUsedVolumes(plan: ServicePlan): void {
 /**
  * A successor may have started alongside the old instance before any node reported the image's
  * `VOLUME`s. Its volumes are empty, so it is stopped. The old instance is only replaced afterwards,
- * because the copy of the only instance becomes the first (data/copies-keep-their-order).
+ * because the copy of the only instance becomes the first (volumes/copies-keep-their-order).
  */
 function dropSuccessorsWithoutData(plan: ServicePlan): void {
   if (hasState(plan.spec) || !plan.isStateful) return;
@@ -364,7 +364,7 @@ function matchCount(plan: ServicePlan): void {
   if (have <= wanted) return;
   const countedSet = new Set(counted);
   const ranked = plan.byUsefulness().filter((one) => countedSet.has(one));
-  // data/copies-keep-their-order. The difference of two instances without data is not a number.
+  // volumes/copies-keep-their-order. The difference of two instances without data is not a number.
   const numbers = new Map(ranked.map((one) => [one, replicaOf(plan.context.state, one)]));
   ranked.sort((a, b) => (numbers.get(a) ?? 0) - (numbers.get(b) ?? 0) || 0);
   for (const instance of ranked.slice(wanted).reverse()) {
