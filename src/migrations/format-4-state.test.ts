@@ -196,7 +196,9 @@ describe('the state', () => {
     const state = convert(JSON.parse(snapshot), []);
     const [db = expect.fail()] = state.instancesOf('shop-db');
     expect(backupOrdersFor(state, db)).toMatchObject([{ order: { keep: 30 } }]);
-    const [before = expect.fail(), after = expect.fail()] = [site.core.state, state].map((one) => one.children.get(db.child ?? ''));
+    const [before = expect.fail(), after = expect.fail()] = [site.core.state, state].map((one) =>
+      one.children.get(db.child ?? ''),
+    );
     const held = { version: before.version, epoch: stampedEpoch(state, before, before.version) };
     expect(isKnownVersion(state, after, held)).toBe(false);
   });

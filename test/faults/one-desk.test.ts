@@ -81,7 +81,9 @@ test('stopping a per-site database and removing its site both need consent', asy
   expect(refused.stderr).toMatch(/db would stop.*--force/s);
   expect(await atDesk('node', 'drain', 'garching/till', '--force')).toMatchObject({ exitCode: 0 });
   expect(await atDesk('node', 'remove', 'garching/till')).toMatchObject({ exitCode: 0 });
-  expect((await atDesk('--site', 'garching', 'get', 'volumes')).stdout).toMatch(/db.1\/data.*missing/);
+  expect((await atDesk('--site', 'garching', 'get', 'volumes')).stdout).toMatch(
+    /db.1\/data.*missing/,
+  );
 });
 
 test('a site without a link is named, and the list does not fail', async () => {

@@ -8,7 +8,6 @@ import { web } from '../../src/core/orchestrator/testing/site.ts';
 import { volumeViews } from '../../src/data/core/volume-requests.ts';
 import { DataWorld } from './data-world.ts';
 
-
 const apply = (service: string, volume = 'data', more = {}) =>
   web({ replicas: 1, volumes: [{ name: volume, path: 'data' }], ...more }, service);
 const remove = (name: string) => ({ type: 'deleteService', name }) as const;
@@ -67,8 +66,16 @@ test('data that is mounted, in another namespace or at another path holds nobody
   await world.request(apply('second'));
   await world.request(remove('db'));
   await world.request(apply('logs', 'data', { volumes: [{ name: 'data', path: 'logs' }] }));
-  await world.request(apply('tmp', 'data', { volumes: [{ name: 'x', path: 'data', cache: true }] }));
-  await world.request({ type: 'applyResource', kind: 'Namespace', name: 'blue', labels: {}, spec: {} });
+  await world.request(
+    apply('tmp', 'data', { volumes: [{ name: 'x', path: 'data', cache: true }] }),
+  );
+  await world.request({
+    type: 'applyResource',
+    kind: 'Namespace',
+    name: 'blue',
+    labels: {},
+    spec: {},
+  });
   await world.request(apply('db.blue'));
   expect(world.serving).toHaveLength(4);
 });
@@ -94,9 +101,13 @@ test('the service of a removed node waits until a person gives its data up', asy
 
 test.each(['before', 'after'])('a restore %s the removal replaces the lost copy', async (when) => {
   const world = await usedWorld();
-  const [from = '', to = ''] = [...world.boxes.values()].map((box) => join(box.directory, 'volumes'));
+  const [from = '', to = ''] = [...world.boxes.values()].map((box) =>
+    join(box.directory, 'volumes'),
+  );
   const removal = { type: 'removeChild', child: 'a' } as const;
-  await world.request(when === 'after' ? removal : { type: 'cordonChild', child: 'a', cordoned: true });
+  await world.request(
+    when === 'after' ? removal : { type: 'cordonChild', child: 'a', cordoned: true },
+  );
   cpSync(from, to, { recursive: true });
   const action = { type: 'restore', snapshot: 'a'.repeat(64) } as const;
   await world.request({ type: 'accessVolumes', name: 'db', child: 'b', action });
@@ -146,7 +157,8 @@ test.each(Array.from({ length: 12 }, (_, at) => at + 1))(
         world.join(`new-${++joined}`);
         await ask({ type: 'removeChild', child: anyBox()[0] });
       },
-      () => ask(adopt(anyVolume()?.name ?? 'db/data', `${service}/${pick(random, ['data', 'pg'])}`)),
+      () =>
+        ask(adopt(anyVolume()?.name ?? 'db/data', `${service}/${pick(random, ['data', 'pg'])}`)),
       async () => {
         const { child, name = 'db/data' } = anyVolume() ?? {};
         const hadConsent = hasConsent;

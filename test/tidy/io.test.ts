@@ -34,7 +34,9 @@ const MOVERS: Readonly<Record<string, string>> = {
   'open-database.ts': 'damaged files',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
   'upper-folder.ts': 'moves the files of a container to a new folder',
+  'used-volumes.ts': 'sets folders aside',
   'version-folders.ts': 'names the folder of a Node build once it is complete',
+  'volume-folders.ts': 'gives an adopted folder its new name',
   'volume-mover.ts': 'the entries of a volume',
   'volume-replacements.ts': 'folders',
 };

@@ -151,7 +151,13 @@ test('a start with a folder that was emptied in place is reported', async () => 
 test('a mistyped host path waits while the earlier folder has files', async () => {
   const { db, id, reboot, sh } = await usedFolder();
   const cwd = sh('pwd').trim();
-  const earlier = { name: 'host-folders', owner: 'db', id, folder: `${cwd}/mnt/db`, paths: ['/db'] };
+  const earlier = {
+    name: 'host-folders',
+    owner: 'db',
+    id,
+    folder: `${cwd}/mnt/db`,
+    paths: ['/db'],
+  };
   const mounts = [{ source: `${cwd}/mnt/bd`, target: '/db', create: true }];
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
   const mistyped = { ...db, spec, knownVolumes: [earlier] };

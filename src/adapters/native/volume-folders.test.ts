@@ -65,7 +65,9 @@ test.each(Object.entries(LOSSES))('a volume is missing until it is back if %s', 
   await expect(folders.place(db)).rejects.toMatchObject({ code: 'volume_missing' });
   expect(await folders.list()).toMatchObject([{ name: 'db/data', id, state: 'missing' }]);
   cpSync(`${volumes}.backup`, volumes, { recursive: true });
-  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'present', paths: ['data'] }]);
+  expect(await folders.list()).toEqual([
+    { name: 'db/data', id, state: 'present', paths: ['data'] },
+  ]);
   await folders.place(db);
 });
 
@@ -186,7 +188,9 @@ test("a shared volume does not hide the data in an image's VOLUME, and a private
   const declared = [{ name: 'image-volumes', path: '/' }];
   const first = { ...plain, spec: { ...plain.spec, volumes: declared }, imagePaths: ['/pg'] };
   await reboot().place(first);
-  mkdirSync(join(volumes, 'db/image-volumes/db-1', folderNameOf('/pg'), 'base'), { recursive: true });
+  mkdirSync(join(volumes, 'db/image-volumes/db-1', folderNameOf('/pg'), 'base'), {
+    recursive: true,
+  });
   await reboot().markUsed(first);
   const [{ id, paths } = expect.fail()] = await reboot().list();
   const knownVolumes = [{ name: 'image-volumes', owner: 'db', id, paths }];

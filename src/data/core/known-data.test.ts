@@ -420,7 +420,9 @@ test.each(['reinstalled', 'reported missing'])(
     const { site } = reinstalledSite();
     if (how === 'reported missing') {
       report(site, 'n1', data(X, 'present', 'db.1/data'));
-      expect(site.request(accept)).toMatchObject({ error: { what: 'missing or unmounted volume db/data' } });
+      expect(site.request(accept)).toMatchObject({
+        error: { what: 'missing or unmounted volume db/data' },
+      });
       report(site, 'n1', data(X, 'missing', 'db.1/data'));
     }
     expect(site.request(accept)).toMatchObject({

@@ -164,7 +164,8 @@ function applyReports(
   const renamed = new Map(added.map((one) => [one, vacated.find((old) => isRenamed(old, one))]));
   for (const record of vacated) {
     const { binding, folders, name } = record;
-    const hasNewId = isConfirmed(record) && added.some((one) => keyOfData(one) === keyOfData(record));
+    const hasNewId =
+      isConfirmed(record) && added.some((one) => keyOfData(one) === keyOfData(record));
     const keepsPlace = binding === 'used' || hasNewId;
     if (!keepsPlace || [...renamed.values()].includes(record)) table.remove(record);
     else table.update(record, { ...detailsOf({ folders, name }), id: undefined, state: 'present' });

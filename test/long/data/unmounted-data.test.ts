@@ -21,14 +21,17 @@ test('a renamed database waits at its site, adopts its data, and notices an empt
   const waits = (text: string) =>
     deployment.until(
       `the site says: ${text}`,
-      async () => (await deployment.api('ulm').instances()).some((one) => one.reason.includes(text)),
+      async () =>
+        (await deployment.api('ulm').instances()).some((one) => one.reason.includes(text)),
       60_000,
     );
   const rootLists = (volume: string, problem?: string) =>
     deployment.until(
       `the root lists ${volume}`,
       async () =>
-        (await root.volumes()).some((one) => one.name === volume && one.id && one.problem === problem),
+        (await root.volumes()).some(
+          (one) => one.name === volume && one.id && one.problem === problem,
+        ),
       60_000,
     );
   const apply = (service: string, volume: string, mark: string) =>
