@@ -50,7 +50,7 @@ function driverOf(
         restoreTasks: () => [],
         variablesOf: () => ({}),
       },
-      volumes: { lend: async () => [], programEnded: () => {} },
+      volumes: { lend: async () => [], programEnded: async () => {} },
       holds: () => [],
       isRebooting: () => false,
       instanceTenants: () => null,
