@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 74e43e66f3c1fc1e65601651e3418ce57517c1fbfb90738491f6f82a445f5350
+// c53d8a72c73da21aebd37def109e397b6b1c849d0611c0bee8de17863b6f23e0
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -592,13 +592,17 @@ export interface paths {
     /** Returns the name, the roles and the permissions of the caller */
     get: operations["whoami"];
   };
+  "/v1/volumes/{name}/accept-loss": {
+    /** Lets services start without a volume that is missing or no longer mounted */
+    post: operations["acceptVolumeLoss"];
+  };
+  "/v1/volumes/{name}/adopt": {
+    /** Gives a volume the data of another one that is no longer mounted */
+    post: operations["adoptVolume"];
+  };
   "/v1/volumes": {
     /** Lists the volumes of all services, including deleted services */
     get: operations["listVolumes"];
-  };
-  "/v1/volumes/{name}/accept-loss": {
-    /** Accepts the loss of a missing volume, so that its service starts without the data */
-    post: operations["acceptVolumeLoss"];
   };
   "/v1/volumes/{name}": {
     /** Deletes a volume with its data, on all nodes where no instance needs it */
@@ -757,7 +761,7 @@ export interface paths {
   "/v1/authority/rotate": {
     /**
      * Replaces the CA, the key that seals secrets, and the keys of all members
-     * @description Needs every permission.
+     * @description Needs every permission. Without `now`, responds after a backup has left the machine.
      */
     post: operations["rotateAuthority"];
   };
@@ -1037,7 +1041,7 @@ export interface paths {
     get: operations["getInstallPackage"];
   };
   "/v1/backup": {
-    /** Shows the settings of the orchestrator's backups, and the last scheduled one */
+    /** Shows the settings of the orchestrator's backups, and whether they protect it */
     get: operations["getOrchestratorBackup"];
     /**
      * Sets the public recovery key and the schedule
@@ -1051,6 +1055,13 @@ export interface paths {
      * @description Needs every permission.
      */
     post: operations["downloadOrchestratorBackup"];
+  };
+  "/v1/parent-backups": {
+    /**
+     * Stores a part of the parent's encrypted backup, or confirms that it is stored
+     * @description Needs every permission.
+     */
+    post: operations["keepParentBackup"];
   };
   "/v1/backup/stored": {
     /** Lists the scheduled backups of this orchestrator or a site, oldest first */
@@ -1277,7 +1288,7 @@ export interface components {
           /** @default false */
           write?: boolean;
         }[];
-        volumes?: components["schemas"]["Shared_361d90df"][];
+        volumes?: components["schemas"]["Shared_e0c213d7"][];
         backup?: {
           schedule?: string;
           verify?: string;
@@ -1292,7 +1303,7 @@ export interface components {
           };
           command?: string[];
           freeze?: boolean;
-        };
+        } | "none";
         uses?: {
           /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
           service: string;
@@ -1495,7 +1506,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -1510,7 +1521,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -1712,7 +1723,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -1727,7 +1738,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -1862,6 +1873,7 @@ export interface components {
         /** @default false */
         readOnly?: boolean;
         create?: boolean;
+        cache?: boolean;
         propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
       }[];
       devices?: {
@@ -2008,7 +2020,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -2023,7 +2035,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -2227,7 +2239,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -2242,7 +2254,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -2444,7 +2456,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -2459,7 +2471,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -2593,6 +2605,7 @@ export interface components {
       url: string;
       role: "voter" | "learner";
       works: boolean;
+      protocol?: number;
       serverNames: string[];
       /** Format: starts_with */
       csrPem: string;
@@ -2703,7 +2716,7 @@ export interface components {
         write: boolean;
       }[];
       /** @default [] */
-      volumes: components["schemas"]["Shared_361d90df"][];
+      volumes: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -2718,7 +2731,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       /** @default [] */
       uses: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -2926,7 +2939,7 @@ export interface components {
         write: boolean;
       }[];
       /** @default [] */
-      volumes: components["schemas"]["Shared_361d90df"][];
+      volumes: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -2941,7 +2954,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       /** @default [] */
       uses: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -3067,6 +3080,7 @@ export interface components {
         /** @default false */
         readOnly: boolean;
         create?: boolean;
+        cache?: boolean;
         propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
       }[];
       devices?: {
@@ -3228,7 +3242,7 @@ export interface components {
         write: boolean;
       }[];
       /** @default [] */
-      volumes: components["schemas"]["Shared_361d90df"][];
+      volumes: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -3243,7 +3257,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       /** @default [] */
       uses: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -3453,7 +3467,7 @@ export interface components {
         write: boolean;
       }[];
       /** @default [] */
-      volumes: components["schemas"]["Shared_361d90df"][];
+      volumes: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -3468,7 +3482,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       /** @default [] */
       uses: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -3676,7 +3690,7 @@ export interface components {
         write: boolean;
       }[];
       /** @default [] */
-      volumes: components["schemas"]["Shared_361d90df"][];
+      volumes: components["schemas"]["Shared_e0c213d7"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -3691,7 +3705,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       /** @default [] */
       uses: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -3916,7 +3930,7 @@ export interface components {
           write: boolean;
         }[];
         /** @default [] */
-        volumes: components["schemas"]["Shared_361d90df"][];
+        volumes: components["schemas"]["Shared_e0c213d7"][];
         backup?: {
           schedule?: string;
           verify?: string;
@@ -3931,7 +3945,7 @@ export interface components {
           };
           command?: string[];
           freeze?: boolean;
-        };
+        } | "none";
         /** @default [] */
         uses: {
           /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -4411,7 +4425,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_9dd1681b"];
+      error?: components["schemas"]["Shared_5b3baa4d"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4474,7 +4488,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_9dd1681b"];
+      error: components["schemas"]["Shared_5b3baa4d"];
     };
     CaResponse: {
       /** Format: starts_with */
@@ -4537,6 +4551,7 @@ export interface components {
       orchestratorName: string;
       broker?: string;
       leadership: "standing" | "on-demand";
+      protocol?: number;
       /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
       log?: string;
       group: {
@@ -5474,7 +5489,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_2881b2c3: {
+    Shared_5f0a7195: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5493,6 +5508,7 @@ export interface components {
         /** @default false */
         readOnly: boolean;
         create?: boolean;
+        cache?: boolean;
         propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
       }[];
       devices?: {
@@ -6053,7 +6069,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_da5e4825: {
+    Shared_ce15eccc: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6065,7 +6081,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_ecff26f2"] | components["schemas"]["Shared_ab756d50"] | components["schemas"]["Shared_2881b2c3"] | components["schemas"]["Shared_f144cb50"] | components["schemas"]["Shared_e9e8bd9a"];
+      spec: components["schemas"]["Shared_ecff26f2"] | components["schemas"]["Shared_ab756d50"] | components["schemas"]["Shared_5f0a7195"] | components["schemas"]["Shared_f144cb50"] | components["schemas"]["Shared_e9e8bd9a"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6405,7 +6421,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_a8a05900: {
+    Shared_863ca4ca: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6424,6 +6440,7 @@ export interface components {
         /** @default false */
         readOnly?: boolean;
         create?: boolean;
+        cache?: boolean;
         propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
       }[];
       devices?: {
@@ -6939,7 +6956,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_c5da651d: {
+    Shared_03bfd88c: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6951,7 +6968,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_93a9be59"] | components["schemas"]["Shared_cf778203"] | components["schemas"]["Shared_a8a05900"] | components["schemas"]["Shared_b2a4fbd5"] | components["schemas"]["Shared_d00653f2"];
+      spec: components["schemas"]["Shared_93a9be59"] | components["schemas"]["Shared_cf778203"] | components["schemas"]["Shared_863ca4ca"] | components["schemas"]["Shared_b2a4fbd5"] | components["schemas"]["Shared_d00653f2"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -7111,32 +7128,6 @@ export interface components {
        * @enum {string}
        */
       onFailure?: "halt" | "rollback";
-    };
-    Shared_361d90df: {
-      name: string;
-      owner?: string;
-      path: string;
-      readOnly?: boolean;
-      subpath?: string;
-      noCopy?: boolean;
-      accessFromImage?: boolean;
-      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-      seed?: string;
-      backup?: {
-        schedule?: string;
-        verify?: string;
-        timeZone?: string;
-        keep?: number;
-        copyTo?: ("store" | "peer")[];
-        beforeUpdate?: boolean;
-        hostFolders?: boolean;
-        restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
-          maxAge: number;
-        };
-        command?: string[];
-        freeze?: boolean;
-      };
     };
     Shared_b32d11e4: {
       policy?: "first-fit" | "least-loaded" | "best-fit" | "spread" | "nearest";
@@ -7401,7 +7392,7 @@ export interface components {
       }[];
       isNow?: boolean;
     };
-    Shared_a1ecb8bc: {
+    Shared_94b01961: {
       name: string;
       owner?: string;
       path: string;
@@ -7409,6 +7400,7 @@ export interface components {
       subpath?: string;
       noCopy?: boolean;
       accessFromImage?: boolean;
+      cache?: boolean;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
       seed?: string;
       backup?: {
@@ -7424,7 +7416,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
     };
     Shared_5fc1d299: {
       /** @default [] */
@@ -7555,7 +7547,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_be586e4a: {
+    Shared_12e46eab: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7632,7 +7624,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+      volumes?: components["schemas"]["Shared_94b01961"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -7646,7 +7638,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -7836,7 +7828,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_1feb942c: {
+    Shared_5088be56: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -7914,7 +7906,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+      volumes?: components["schemas"]["Shared_94b01961"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -7928,7 +7920,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -8118,7 +8110,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_ce47788a: {
+    Shared_9ba86df8: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8137,6 +8129,7 @@ export interface components {
         /** @default false */
         readOnly?: boolean;
         create?: boolean;
+        cache?: boolean;
         propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
       }[];
       devices?: {
@@ -8291,7 +8284,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+      volumes?: components["schemas"]["Shared_94b01961"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8305,7 +8298,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -8495,7 +8488,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_6fa05cc6: {
+    Shared_60bfa463: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8575,7 +8568,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+      volumes?: components["schemas"]["Shared_94b01961"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8589,7 +8582,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -8779,7 +8772,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_a08459f9: {
+    Shared_80efc59d: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -8857,7 +8850,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+      volumes?: components["schemas"]["Shared_94b01961"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8871,7 +8864,7 @@ export interface components {
         };
         command?: string[];
         freeze?: boolean;
-      };
+      } | "none";
       uses?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         service: string;
@@ -9120,18 +9113,18 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_2f1b6a2a: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_08f5b506: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_6cbb9fae: {
+    Shared_9f14bf05: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_fb033f56"];
       warnings: string[];
-      error?: components["schemas"]["Shared_2f1b6a2a"];
+      error?: components["schemas"]["Shared_08f5b506"];
     };
     Shared_fbe4448c: {
       kind: "Application" | "Service";
@@ -9156,6 +9149,33 @@ export interface components {
           untilMs?: number;
         }[];
       }[];
+    };
+    Shared_e0c213d7: {
+      name: string;
+      owner?: string;
+      path: string;
+      readOnly?: boolean;
+      subpath?: string;
+      noCopy?: boolean;
+      accessFromImage?: boolean;
+      cache?: boolean;
+      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      seed?: string;
+      backup?: {
+        schedule?: string;
+        verify?: string;
+        timeZone?: string;
+        keep?: number;
+        copyTo?: ("store" | "peer")[];
+        beforeUpdate?: boolean;
+        hostFolders?: boolean;
+        restoreIfMissing?: {
+          /** @description a duration such as 500ms, 10s, 5m or 1h */
+          maxAge: number;
+        };
+        command?: string[];
+        freeze?: boolean;
+      } | "none";
     };
     Shared_75624868: {
       /** @default [] */
@@ -9361,8 +9381,8 @@ export interface components {
         };
       }[];
     };
-    Shared_9dd1681b: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_5b3baa4d: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -11289,7 +11309,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_da5e4825"][];
+            items: components["schemas"]["Shared_ce15eccc"][];
             next?: string;
           };
         };
@@ -11312,7 +11332,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_da5e4825"];
+          "application/json": components["schemas"]["Shared_ce15eccc"];
         };
       };
       default: {
@@ -11332,7 +11352,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_c5da651d"];
+        "application/json": components["schemas"]["Shared_03bfd88c"];
       };
     };
     responses: {
@@ -12073,9 +12093,9 @@ export interface operations {
                 /** @description a duration such as 500ms, 10s, 5m or 1h */
                 maxAge: number;
               };
-            };
+            } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_c5da651d"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_03bfd88c"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -12421,7 +12441,33 @@ export interface operations {
                   write: boolean;
                 }[];
                 /** @default [] */
-                volumes: components["schemas"]["Shared_361d90df"][];
+                volumes: {
+                  name: string;
+                  owner?: string;
+                  path: string;
+                  readOnly?: boolean;
+                  subpath?: string;
+                  noCopy?: boolean;
+                  accessFromImage?: boolean;
+                  cache?: boolean;
+                  /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                  seed?: string;
+                  backup?: {
+                    schedule?: string;
+                    verify?: string;
+                    timeZone?: string;
+                    keep?: number;
+                    copyTo?: ("store" | "peer")[];
+                    beforeUpdate?: boolean;
+                    hostFolders?: boolean;
+                    restoreIfMissing?: {
+                      /** @description a duration such as 500ms, 10s, 5m or 1h */
+                      maxAge: number;
+                    };
+                    command?: string[];
+                    freeze?: boolean;
+                  } | "none";
+                }[];
                 backup?: {
                   schedule?: string;
                   verify?: string;
@@ -12436,7 +12482,7 @@ export interface operations {
                   };
                   command?: string[];
                   freeze?: boolean;
-                };
+                } | "none";
                 /** @default [] */
                 uses: {
                   /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -13685,6 +13731,63 @@ export interface operations {
       };
     };
   };
+  acceptVolumeLoss: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+          child?: string;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  adoptVolume: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          from: string;
+          /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+          child?: string;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   listVolumes: {
     parameters: {
       query?: never;
@@ -13705,6 +13808,11 @@ export interface operations {
               id?: string;
               problem?: "missing" | "loss-accepted" | "unknown";
               sizeBytes?: number;
+              application?: string;
+              protection?: {
+                state: "unprotected" | "pending" | "backed-up" | "none" | "cache";
+                reason?: string;
+              };
               backup?: {
                 snapshotAtMs?: number;
                 copiedAtMs?: number;
@@ -13726,34 +13834,6 @@ export interface operations {
               };
             }[];
           };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  acceptVolumeLoss: {
-    parameters: {
-      query?: never;
-      path: {
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-          child?: string;
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
         };
       };
       default: {
@@ -14243,7 +14323,7 @@ export interface operations {
           "application/json": {
             items: {
               id: string;
-              type: "ServiceDown" | "UpdateFailed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
+              type: "ServiceDown" | "UpdateFailed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
               severity: "critical" | "warning";
               kind: "service" | "application" | "task" | "site" | "node" | "orchestrator" | "alert";
               name: string;
@@ -16178,6 +16258,7 @@ export interface operations {
                 /** @default false */
                 readOnly?: boolean;
                 create?: boolean;
+                cache?: boolean;
                 propagation?: "private" | "rprivate" | "shared" | "rshared" | "slave" | "rslave";
               }[];
               devices?: {
@@ -17090,7 +17171,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_be586e4a"] | components["schemas"]["Shared_1feb942c"] | components["schemas"]["Shared_ce47788a"] | components["schemas"]["Shared_6fa05cc6"] | components["schemas"]["Shared_a08459f9"] | {
+                spec: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17169,7 +17250,7 @@ export interface operations {
                     /** @default false */
                     write?: boolean;
                   }[];
-                  volumes?: components["schemas"]["Shared_a1ecb8bc"][];
+                  volumes?: components["schemas"]["Shared_94b01961"][];
                   backup?: {
                     schedule?: string;
                     verify?: string;
@@ -17183,7 +17264,7 @@ export interface operations {
                     };
                     command?: string[];
                     freeze?: boolean;
-                  };
+                  } | "none";
                   uses?: {
                     /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                     service: string;
@@ -17418,7 +17499,36 @@ export interface operations {
                   name: string;
                   owner?: string;
                   id: string;
+                  folder?: string;
+                  from?: {
+                    name: string;
+                    owner?: string;
+                  };
+                  paths?: string[];
                   isLost?: true;
+                }[];
+                backup?: {
+                  sites: string[];
+                  order: {
+                    schedule?: {
+                      cron: string;
+                      timeZone?: string;
+                    }[];
+                    verify?: {
+                      cron: string;
+                      timeZone?: string;
+                    }[];
+                    timeZone?: string;
+                    keep?: number;
+                    copyTo?: ("store" | "peer")[];
+                    beforeUpdate?: boolean;
+                    hostFolders?: boolean;
+                    restoreMaxAgeMs?: number;
+                    none?: string[];
+                    cache?: string[];
+                    monthlyBudget?: number;
+                    lostCopies?: number;
+                  };
                 }[];
               }[];
               unset: string[];
@@ -17621,7 +17731,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_be586e4a"] | components["schemas"]["Shared_1feb942c"] | components["schemas"]["Shared_ce47788a"] | components["schemas"]["Shared_6fa05cc6"] | components["schemas"]["Shared_a08459f9"];
+                  program: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
@@ -18134,6 +18244,7 @@ export interface operations {
                 cron: string;
                 timeZone: string;
                 keep: number;
+                to?: string[];
               };
             } | null;
             lastRun: {
@@ -18141,6 +18252,17 @@ export interface operations {
               problem: string | null;
             } | null;
             lastStoredAtMs: number | null;
+            protection: {
+              isRequired: boolean;
+              problem: string | null;
+              copies: {
+                place: string;
+                atMs: number;
+                isOffMachine: boolean;
+                missingImages: string[];
+              }[];
+              isStoreOnOwnDisk: boolean;
+            };
           };
         };
       };
@@ -18165,6 +18287,7 @@ export interface operations {
             cron: string;
             timeZone: string;
             keep: number;
+            to?: string[];
           };
         };
       };
@@ -18192,6 +18315,39 @@ export interface operations {
       200: {
         content: {
           "*/*": string;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  keepParentBackup: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          sha256: string;
+          part?: {
+            recipient: string;
+            fileBytes: number;
+            offset: number;
+            base64: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            isKept: boolean;
+          };
         };
       };
       default: {
@@ -18384,7 +18540,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_6cbb9fae"];
+          "application/json": components["schemas"]["Shared_9f14bf05"];
         };
       };
       default: {
@@ -18433,7 +18589,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_6cbb9fae"];
+          "application/json": components["schemas"]["Shared_9f14bf05"];
         };
       };
       default: {
@@ -18463,7 +18619,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_6cbb9fae"];
+          "application/json": components["schemas"]["Shared_9f14bf05"];
         };
       };
       default: {

@@ -27,7 +27,7 @@ const EARLY_RETRIES_MS = [20_000, 120_000, 600_000];
 const TIMEOUT_MS = 6 * 3_600_000;
 const LEADERSHIP_CHECK_MS = 500;
 
-export interface BackupOrder {
+export interface BackupJob {
   readonly state: OrchestratorState;
   readonly keyStamps: readonly string[];
   /** Whether the copy is not due again yet, so that a retry for another place leaves it alone. */
@@ -46,7 +46,7 @@ interface BackupSchedulerComponents {
   readonly state: OrchestratorState;
   /** Whether this replica leads. With leadership on demand, each call also asks to lead. */
   readonly claimLead: () => boolean;
-  readonly send: (order: BackupOrder) => Promise<BackupOutcome>;
+  readonly send: (order: BackupJob) => Promise<BackupOutcome>;
   readonly record: (run: BackupRun) => Promise<{ readonly ok: boolean }>;
 }
 

@@ -17,7 +17,7 @@ import { CALL_KEEP_BACKUP } from '../core/member-copies.ts';
 import { type BackupPlace, placesOf } from '../core/protection.ts';
 import { DEFAULT_SCHEDULE } from '../core/schema.ts';
 import { type BackupCopy, recoveryOf } from '../core/state.ts';
-import type { BackupOrder, BackupOutcome } from './backup-scheduler.ts';
+import type { BackupJob, BackupOutcome } from './backup-scheduler.ts';
 import { abridge, type PreparedBackup } from './create-backup.ts';
 import { nameAt } from './stored-backups.ts';
 
@@ -32,7 +32,7 @@ interface BackupSenderComponents {
 
 export async function sendBackups(
   components: BackupSenderComponents,
-  order: BackupOrder,
+  order: BackupJob,
   { directory, nowMs }: { readonly directory: string; readonly nowMs: number },
 ): Promise<BackupOutcome> {
   const { isFresh, keyStamps, signal, state } = order;
@@ -106,7 +106,7 @@ async function sendToMember(
   { callMember, pacer }: BackupSenderComponents,
   member: string,
   path: string,
-  { signal, state }: BackupOrder,
+  { signal, state }: BackupJob,
 ): Promise<string> {
   const [sha256, fileBytes] = [(await hashLocal(path)) ?? '', await sizeOfLocal(path)];
   const { memberBackupBytes } = recoveryLimits;
