@@ -1,10 +1,11 @@
 /** What happens to data without any backup settings, with Debian's restic and a shared clock. */
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { ListedSnapshot } from '../../../src/features/backups/core/snapshot.ts';
 import { startDeployment } from '../../rig/deployment.ts';
@@ -12,6 +13,7 @@ import { fakeClockVariables, writeClockOffset } from '../../rig/fake-clocks.ts';
 import { manifestOf, succeeds } from '../../rig/image-site.ts';
 import { Network } from '../../rig/network.ts';
 import { buildPostgresImage, POSTGRES_DATA } from '../../rig/postgres-image.ts';
+import { PROGRAM } from '../../rig/tendril-process.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
@@ -71,11 +73,11 @@ async function openFleet({ env, ...options }: Parameters<typeof startDeployment>
   };
 }
 
-test('a dead box is replaced with every sale up to the last night', async () => {
+test('a dead box is replaced with every sale up to the last night, and then the root', async () => {
   const network = await Network.open();
   onTestFinished(() => network.close());
   let hosts = 0;
-  const { apply, attempt, base, fleet, passNight, tendril, untilShown } = await openFleet({
+  const { apply, attempt, base, fleet, list, passNight, tendril, untilShown } = await openFleet({
     network: { add: () => network.add(`host${++hosts}`) },
     env: { DOCKER_HOST: 'unix:///nonexistent' },
     flags: (name) => (name === 'root' ? [] : ['--containers', 'builtin']),
@@ -120,6 +122,27 @@ test('a dead box is replaced with every sale up to the last night', async () => 
   const { rows } = await query("select string_agg(item, ' ' order by item) from sales");
   expect(rows.trim()).toBe('apple bread');
   expect(await readFile(join(receipts, 'apple'), 'utf8')).toBe('paid');
+
+  await query("insert into sales values ('dates')");
+  await passNight();
+  await tendril('backup setup --key recovery.key --to ulm');
+  const listInstances = async () => (await fleet.api('ulm').instances()).map(({ id }) => id);
+  const before = await listInstances();
+  const { directory, place, port } = fleet.root;
+  await fleet.root.kill();
+  await rm(directory, { recursive: true });
+  const flags = `--key recovery.key --data-dir ${directory} --listen ${place?.address}:${port}`;
+  const restore = [process.execPath, PROGRAM, ...`restore member:ulm --of root ${flags}`.split(' ')];
+  const [program = '', ...words] = [...(place?.command ?? []), ...restore];
+  const restored = await promisify(execFile)(program, words, { cwd: fleet.directory, env: fleet.env });
+  expect(restored.stdout + restored.stderr).toContain('postgres:16');
+  await fleet.root.start();
+  await untilShown('restore diff', /ulm: no differences/);
+  await tendril(`restore accept ${JSON.parse(await tendril('restore diff -o json')).code}`);
+  const isStored = async () => (await list('shop')).some(({ storedAtMs }) => storedAtMs);
+  await fleet.until('the shop has sent its copy again', isStored, BOUND_MS);
+  expect((await query('select count(*) from sales')).rows.trim()).toBe('3');
+  expect(await listInstances()).toEqual(before);
 });
 
 test('backups/default-is-harmless: unchanged data, a lost store and the allowance', async () => {
