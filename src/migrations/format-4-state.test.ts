@@ -203,6 +203,13 @@ describe('the state', () => {
     expect(isKnownVersion(state, after, held)).toBe(false);
   });
 
+  test('the data of a stopped service has the path at which it was mounted', () => {
+    const site = startSite();
+    scale(site, 0);
+    const state = convert(snapshotOf(site, [setAt('n1')]), []);
+    expect(state.volumes.all()).toMatchObject([{ paths: ['data'] }]);
+  });
+
   test('instances keep their places, and no child is ahead of the replayed state', () => {
     const site = startSite();
     const state = convert(null, site.entries);

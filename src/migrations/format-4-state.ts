@@ -8,8 +8,9 @@ import { decodeCommand } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
+import { listDataMounts } from '../data/core/application-data.ts';
 import { readDeclaration } from '../data/core/backup-orders.ts';
-import { hasId } from '../data/core/data-table.ts';
+import { hasId, keyOfData } from '../data/core/data-table.ts';
 import { releaseRecord } from '../data/core/removed-children.ts';
 import { ownerOfService } from '../data/core/volumes.ts';
 import { ReplicaOrder } from './copy-order.ts';
@@ -42,6 +43,7 @@ export function convertState(
   splitHostFolders(state);
   order.renumber();
   declarePolicies(state);
+  notePaths(state);
   // With a new stamp, each child is sent its whole desired state, which now has the backup orders.
   for (const member of state.children.values()) {
     const stampedMs = Math.max(lastMs, member.stamps?.at(-1)?.atMs ?? 0);
@@ -63,6 +65,17 @@ function declarePolicies(state: OrchestratorState): void {
         return spec ? { name: ownerOfService(member), spec } : [];
       }),
     );
+  }
+}
+
+/** No node has reported where data is mounted, and none will while its service is stopped. */
+function notePaths({ services, volumes }: OrchestratorState): void {
+  for (const service of services.values()) {
+    const spec = service.specs.get(service.generation);
+    for (const mount of spec ? listDataMounts(ownerOfService(service), spec) : [])
+      for (const record of volumes.named(mount.name))
+        if (keyOfData(record) === keyOfData(mount) && !record.paths)
+          volumes.update(record, { paths: [mount.path] });
   }
 }
 

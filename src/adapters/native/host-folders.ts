@@ -11,6 +11,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import {
   describeRemedy,
+  isExpected,
   type KnownVolume,
   type VolumeReport,
 } from '../../core/model/messages/volume-ids.ts';
@@ -61,9 +62,10 @@ export class HostFolders {
       if (folder && isLossAccepted(folder, assignment)) continue;
       if (problem !== null) throw missing(`${path} ${problem}`);
       if (folder || (await this.#hasFiles(path))) continue;
-      const isExpected = (one: KnownVolume) =>
-        one.name === HOST_FOLDERS && !one.paths && !one.isLost && (one.folder ?? path) === path;
-      if (knownVolumes.some(isExpected)) throw missing(`${path} has no files on this machine`);
+      const isThis = (one: KnownVolume) =>
+        one.name === HOST_FOLDERS && !one.owner && (one.folder ?? path) === path;
+      if (knownVolumes.filter(isExpected).some(isThis))
+        throw missing(`${path} has no files on this machine`);
       unused.push(mount);
     }
     const absent: string[] = [];

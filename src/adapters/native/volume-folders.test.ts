@@ -1,5 +1,6 @@
 /** A node tells a new volume from a lost one (volumes/no-substitute-folder). */
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   closeSync,
   cpSync,
@@ -14,8 +15,10 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
@@ -123,6 +126,34 @@ test('a program may empty its volume, and a deleted volume starts anew', async (
   await reboot().remove('db', 'data');
   expect(await reboot().list()).toEqual([]);
   await reboot().place(db);
+});
+
+test('a volume for a socket and its lock file may be empty after a reboot', async () => {
+  const { reboot, volumes } = emptyNode();
+  const folders = reboot();
+  await folders.place(db);
+  await folders.markUsed(db);
+  const socket = join(volumes, 'db/data/.s.PGSQL.5432');
+  const server = createServer().listen(socket);
+  await once(server, 'listening');
+  writeFileSync(`${socket}.lock`, '7');
+  await folders.list();
+  await promisify(server.close).call(server);
+  remove(`${socket}.lock`);
+  expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
+});
+
+test("an image's VOLUME has its path, although no start has recorded it", async () => {
+  const { directory, reboot, volumes } = emptyNode();
+  const path = '/var/lib/postgresql/data';
+  for (const folder of [
+    join(volumes, 'db/image-volumes/db-1', folderNameOf(path)),
+    `${directory}/documents`,
+  ])
+    mkdirSync(folder, { recursive: true });
+  const used = { 'db/image-volumes': { id: 'a'.repeat(16), inode: '' } };
+  writeFileSync(join(directory, 'documents/volumes.json'), JSON.stringify(used));
+  expect(await reboot().list()).toMatchObject([{ paths: [path] }]);
 });
 
 test('a reinstalled node relies on the id from its parent, and creates nothing', async () => {

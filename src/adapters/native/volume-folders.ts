@@ -8,7 +8,7 @@
  *  - volumes/hang-stays-local: A volume whose file system hangs delays only its own instances.
  */
 
-import { existsSync } from 'node:fs';
+import { type Dirent, existsSync } from 'node:fs';
 import { chmod, mkdir, open, readdir, rename, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
@@ -63,7 +63,7 @@ import type {
   VolumeFolders,
   VolumeReplacement,
 } from '../../ports/volume-folders.ts';
-import { folderNameOf } from '../shared/containers/image-volumes.ts';
+import { hasImageData, listImagePaths } from '../shared/containers/image-volumes.ts';
 import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
 import { makePrivate } from '../shared/linux/private-folder.ts';
 import { findLocation } from './host-folder-probe.ts';
@@ -140,7 +140,7 @@ export class FileVolumeFolders implements VolumeFolders {
       await this.#run(name, () => this.#isNew(declared, assignment));
       if (declared.name === IMAGE_VOLUMES) {
         for (const path of imagePaths)
-          if (!(await this.#hasImageData(name, path))) fresh.push({ name, path });
+          if (!(await hasImageData(join(this.#directory, name), path))) fresh.push({ name, path });
       } else if (!declared.readOnly && (await this.#isUnused(name)))
         fresh.push(...mounts.filter((mount) => mount.name === name));
     }
@@ -173,24 +173,16 @@ export class FileVolumeFolders implements VolumeFolders {
     const declared = (name: string) =>
       spec.volumes.find((one) => fullVolumeName(owner, one) === name);
     const isOwn = dirname(volume) === owner && dirname(mount.name) === owner;
+    const folder = join(this.#directory, volume);
     if (isImageVolumes(volume)) {
       const { owner: sharedBy, subpath } = declared(mount.name) ?? { owner };
-      return !(isOwn && !sharedBy && !subpath) && this.#hasImageData(volume, mount.path);
+      return !(isOwn && !sharedBy && !subpath) && hasImageData(folder, mount.path);
     }
-    const folder = join(this.#directory, volume);
     const isMovable = !declared(volume) && !existsSync(folder + SHARED_MARK);
     const isMoved = isOwn && isImageVolumes(mount.name) && isMovable;
     if (isMoved) return false;
     const disk = await this.#run(volume, () => this.#inspect(volume));
     return disk.folder !== 'present' || hasFiles(folder);
-  }
-
-  /** Whether a volume such as `db/image-volumes` has files for the `VOLUME` at `path`. */
-  async #hasImageData(volume: string, path: string): Promise<boolean> {
-    const folder = join(this.#directory, volume);
-    for (const holder of await namesIn(folder))
-      if (await hasFiles(join(folder, holder, folderNameOf(path))).catch(() => false)) return true;
-    return false;
   }
 
   /** The data that a person has given to this volume, while it still has its other name. */
@@ -440,11 +432,13 @@ export class FileVolumeFolders implements VolumeFolders {
     if (used) {
       const isPresent = folder === 'present' && id === used.id;
       if (!isPresent && used.isCache) return null;
+      const isUnrecorded = isImageVolumes(name) && !used.paths;
+      const unrecorded = isUnrecorded ? await listImagePaths(join(this.#directory, name)) : [];
       return {
         name,
         id: used.id,
         state: isPresent ? 'present' : 'missing',
-        ...reportPaths(Object.values(used.paths ?? {}).flat()),
+        ...reportPaths([...Object.values(used.paths ?? {}).flat(), ...unrecorded]),
         ...(used.isCache && { isDisposable: true }),
       };
     }
@@ -477,11 +471,13 @@ export class FileVolumeFolders implements VolumeFolders {
     const isEmpty = !(await hasFiles(join(this.#directory, volume)));
     const used = (await this.#used.read()).get(volume);
     if (!used || used.content === 'varying' || used.isCache) return false;
-    if (!isEmpty) await this.#used.set(volume, { ...used, content: 'files' });
+    if (!isEmpty && !used.content && (await hasFiles(join(this.#directory, volume), isLasting)))
+      await this.#used.set(volume, { ...used, content: 'files' });
     if (!isEmpty || used.content === undefined) return false;
     // The files may have moved to the `VOLUME` of the image, from which a rollback takes them back.
     for (const path of Object.values(used.paths ?? {}).flat())
-      if (await this.#hasImageData(`${dirname(volume)}/${IMAGE_VOLUMES}`, path)) return false;
+      if (await hasImageData(join(this.#directory, dirname(volume), IMAGE_VOLUMES), path))
+        return false;
     if (!wasInUse && ![...this.#watched.values()].some((all) => all.includes(volume))) return true;
     await this.#used.set(volume, { ...used, content: 'varying' });
     return false;
@@ -547,6 +543,11 @@ export class FileVolumeFolders implements VolumeFolders {
   #storeOf(volume: string): Store {
     return this.#openStore(join(this.#directory, dirname(volume)));
   }
+}
+
+/** A program removes its sockets and lock files at a shutdown, which Tendril does not witness. */
+function isLasting(entry: Dirent): boolean {
+  return !entry.isSocket() && !entry.isFIFO() && !/\.(lock|pid|sock)$/.test(entry.name);
 }
 
 function idFileOf(volume: string): string {

@@ -184,7 +184,9 @@ function inherit(
   changes: Changes,
 ): void {
   if (isEqual(service.knownVolumes, known)) return;
-  const children = state.instancesOf(service.key).flatMap(({ child }) => child ?? []);
+  const members = service.application ? state.servicesOfApplication(service.application) : [];
+  const instances = [service, ...members].flatMap(({ key }) => state.instancesOf(key));
+  const children = instances.flatMap(({ child }) => child ?? []);
   changeKnownData(state, new Set(children), changes, () => {
     service.knownVolumes = known;
   });

@@ -447,3 +447,19 @@ test('data that a node brought with it still attracts its service after it gets 
   report(site, 'n1', data(Y, 'present'));
   expect(site.core.state.volumes.all()).toMatchObject([{ id: Y, binding: 'unknown' }]);
 });
+
+test("backups/no-partial-snapshot: a replaced site's node learns which data is absent", () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  const member = (service: string) => {
+    const { spec } = assignment(`${service}-1`, { volumes });
+    const application = { name: 'shop' };
+    return { id: `${service}-1`, service, spec: { ...spec, application } };
+  };
+  site.fromParent(member('web'), { ...member('db'), knownVolumes: [{ name: 'data', id: X }] });
+  site.pass(1_000, 'n1');
+  expect(knownAt(site, 'n1')).toEqual([[{ owner: 'db', name: 'data', id: X }]]);
+  site.request({ ...accept, owner: 'db.1' });
+  site.pass(1_000, 'n1');
+  expect(knownAt(site, 'n1')).toEqual([undefined, undefined]);
+});

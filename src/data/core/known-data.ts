@@ -66,9 +66,25 @@ export function knownVolumesOf(
   const inherited = (state.services.get(instance.service)?.knownVolumes ?? []).filter(
     (one) => one.paths && !isRecorded(state, fullVolumeName(user.owner, one), one.id),
   );
-  const known = [...own, ...unmounted, ...inherited];
+  const known = [...own, ...unmounted, ...inherited, ...listAbsentOfOthers(state, instance)];
   known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));
   return known.length > 0 ? known.slice(0, limits.assignedVolumeIds) : undefined;
+}
+
+/** A node has to know that the data of another member is absent (backups/no-partial-snapshot). */
+function listAbsentOfOthers(state: OrchestratorState, instance: InstanceRecord): KnownVolume[] {
+  const { application, owner } = state.services.get(instance.service) ?? {};
+  const isNode = state.children.get(instance.child ?? '')?.record.kind === 'node';
+  if (!application || owner !== 'parent' || !isNode) return [];
+  return state
+    .servicesOfApplication(application)
+    .filter(({ deleting, key }) => key !== instance.service && !deleting)
+    .flatMap((service) =>
+      [...findAbsent(state, service).values()].map(({ from: _, ...volume }) => ({
+        ...volume,
+        owner: volume.owner ?? shortName(service.service),
+      })),
+    );
 }
 
 function lossOf({ state }: DataRecord): Pick<KnownVolume, 'isLost'> {
@@ -85,10 +101,10 @@ function isRecorded(state: OrchestratorState, volume: string, id: string): boole
 }
 
 /** Indexes the volumes of a service. A volume that is mounted twice appears once. */
-function byFullName(
+function byFullName<Volume extends VolumeReference>(
   service: string,
-  volumes: readonly VolumeReference[],
-): ReadonlyMap<string, VolumeReference> {
+  volumes: readonly Volume[],
+): ReadonlyMap<string, Volume> {
   return new Map(volumes.map((volume) => [fullVolumeName(service, volume), volume]));
 }
 
@@ -123,7 +139,7 @@ export function childrenToldOf(
 export function findAbsent(
   state: OrchestratorState,
   service: ServiceRecord,
-): ReadonlyMap<string, VolumeReference> {
+): ReadonlyMap<string, KnownVolume> {
   const known = service.owner === 'user' ? [] : (service.knownVolumes ?? []);
   const owner = ownerOfService(service);
   const expected = known.filter(({ isLost, paths }) => !isLost && !paths);

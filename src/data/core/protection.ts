@@ -28,6 +28,9 @@ interface JudgedProtection extends DataProtection {
   readonly isOverdue?: true;
 }
 
+/** A night and its grace period. */
+const FIRST_BACKUP_MS = 30 * 3_600_000;
+
 /** The worst comes first. */
 const STATES: readonly DataProtection['state'][] = [
   'unprotected',
@@ -55,6 +58,11 @@ export function protectionOf(
   if (exemption === 'none' || exemption === 'cache') return { state: exemption };
   if (record.state === 'missing' || record.state === 'lost')
     return copiedAtMs ? { state: 'backed-up' } : { state: 'unprotected', reason: 'it has no copy' };
+  if (!backup && referenceMs > record.createdAtMs + FIRST_BACKUP_MS)
+    return {
+      state: 'unprotected',
+      reason: 'its node does not back it up; upgrade the node, or start the service once',
+    };
   const isOverdue = referenceMs > (overdueAtMs ?? Infinity);
   // The new policy may be the remedy.
   if (obstacle && isDefault && declared.some(isChosen) && !isOverdue) return { state: 'pending' };

@@ -86,8 +86,8 @@ export function compareReports(
 
 function changeFrom(record: DataRecord, report: VolumeReport): RecordChange {
   // A node that has restarted reports no size until it has measured the data again.
-  const { folders = record.folders, sizeBytes = record.sizeBytes } = report;
-  return { ...detailsOf(report), folders, sizeBytes, state: stateAfter(record, report) };
+  const { folders = record.folders, paths = record.paths, sizeBytes = record.sizeBytes } = report;
+  return { ...detailsOf(report), folders, paths, sizeBytes, state: stateAfter(record, report) };
 }
 
 function stateAfter({ state }: DataRecord, report: VolumeReport): DataRecord['state'] {

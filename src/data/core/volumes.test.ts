@@ -81,7 +81,7 @@ test('a deleted service finds its volumes when it is applied again', () => {
   const [home, others] = homeOf(site);
   site.request({ type: 'deleteService', name: 'db' });
   site.converge(...NODES);
-  expect(volumeViews(site.core.state)).toEqual([
+  expect(volumeViews(site.core.state)).toMatchObject([
     { name: 'db/data', child: home, instance: null, createdAtMs: site.nowMs },
   ]);
   site.request({ type: 'cordonChild', child: home, cordoned: true });

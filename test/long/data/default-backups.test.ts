@@ -132,9 +132,16 @@ test('a dead box is replaced with every sale up to the last night, and then the 
   await fleet.root.kill();
   await rm(directory, { recursive: true });
   const flags = `--key recovery.key --data-dir ${directory} --listen ${place?.address}:${port}`;
-  const restore = [process.execPath, PROGRAM, ...`restore member:ulm --of root ${flags}`.split(' ')];
+  const restore = [
+    process.execPath,
+    PROGRAM,
+    ...`restore member:ulm --of root ${flags}`.split(' '),
+  ];
   const [program = '', ...words] = [...(place?.command ?? []), ...restore];
-  const restored = await promisify(execFile)(program, words, { cwd: fleet.directory, env: fleet.env });
+  const restored = await promisify(execFile)(program, words, {
+    cwd: fleet.directory,
+    env: fleet.env,
+  });
   expect(restored.stdout + restored.stderr).toContain('postgres:16');
   await fleet.root.start();
   await untilShown('restore diff', /ulm: no differences/);
@@ -169,6 +176,26 @@ test('backups/default-is-harmless: unchanged data, a lost store and the allowanc
   expect([(await list('till')).length, await countStored()]).toEqual([2, 1]);
   await declare({ backup: { schedule: '0 3 * * *' } });
   await fleet.until('the chosen policy copies', async () => (await countStored()) === 2, BOUND_MS);
+});
+
+test('data that gets none after a refused copy stays off the link, and frees the rest', async () => {
+  const { apply, fleet, list, passNight, untilShown } = await openFleet();
+  await fleet.addOrchestrator('ulm', 'root', true);
+  await succeeds(apply(manifestOf('Site', 'ulm', { monthlyBudget: '8Mi' })));
+  const declare = (backup?: string) => {
+    const volumes = [...TILL.volumes, { name: 'films', path: 'films', backup }];
+    return succeeds(
+      apply(manifestOf('Service', 'till', { ...TILL, replicas: 'per-site', volumes })),
+    );
+  };
+  await declare();
+  await writeFile(join(fleet.node('ulm').directory, 'volumes/till.1/films/a'), randomBytes(3e6));
+  await untilShown('get volumes', /films .*pending/);
+  await passNight();
+  await untilShown('status', /Unprotected.*allowance/s);
+  await declare('none');
+  const findStored = async () => (await list('till')).find(({ storedAtMs }) => storedAtMs);
+  expect((await fleet.until('a copy', findStored, BOUND_MS)).volumes).toEqual(['till.1/data']);
 });
 
 test("data on the root's own machine is unprotected until a person says none", async () => {

@@ -17,6 +17,7 @@ import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
+import { hasFiles } from '../../../io/has-files.ts';
 import { syncFolder } from '../../../io/replace-file.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { PlacedVolume } from '../../../ports/volume-folders.ts';
@@ -147,4 +148,22 @@ export function folderNameOf(path: string): string {
     .replace(/[^\w-]/g, '_')
     .slice(0, 64);
   return `${readable}-${createHash('sha256').update(path).digest('hex').slice(0, 8)}`;
+}
+
+/** Whether `directory`, a volume `image-volumes`, has files for the `VOLUME` at `path`. */
+export async function hasImageData(directory: string, path: string): Promise<boolean> {
+  for (const holder of await readdir(directory).catch(() => []))
+    if (await hasFiles(join(directory, holder, folderNameOf(path))).catch(() => false)) return true;
+  return false;
+}
+
+/** The `VOLUME`s in `directory`, except those whose path has a hyphen or a dot. */
+export async function listImagePaths(directory: string): Promise<string[]> {
+  const paths: string[] = [];
+  for (const holder of await readdir(directory).catch(() => []))
+    for (const name of await readdir(join(directory, holder)).catch(() => [])) {
+      const path = `/${name.split('-').slice(0, -1).join('/')}`;
+      if (folderNameOf(path) === name) paths.push(path);
+    }
+  return paths;
 }

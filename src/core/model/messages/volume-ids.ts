@@ -7,7 +7,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { fullNameSchema } from '../names.ts';
-import { HOST_FOLDERS, isHostFolders, VOLUME_PATTERN } from '../spec/volume.ts';
+import { isHostFolders, VOLUME_PATTERN } from '../spec/volume.ts';
 
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
@@ -137,13 +137,9 @@ export const knownVolumesSchema = z
   .array(knownVolumeSchema)
   .check(maxItems(limits.assignedVolumeIds));
 
-/** Whether the service had host folders at this place, perhaps on another machine. */
-export function expectsHostFolders(assignment: {
-  readonly knownVolumes?: readonly KnownVolume[] | undefined;
-}): boolean {
-  return (assignment.knownVolumes ?? []).some(
-    ({ isLost, name, paths }) => name === HOST_FOLDERS && !isLost && !paths,
-  );
+/** Whether the data should be at this place under this name, perhaps after a restore. */
+export function isExpected({ from, isLost, paths }: KnownVolume): boolean {
+  return !from && !isLost && !paths;
 }
 
 /** Tells a user what to do about missing data. `volume` is its name where it was declared. */

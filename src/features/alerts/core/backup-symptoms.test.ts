@@ -129,3 +129,12 @@ test('a host folder that was found empty raises an alert until its node clears t
   tree.pass(2 * MINUTE_MS);
   expect(alertsOf(root)).toEqual([]);
 });
+
+test('data whose node says nothing about backups is not pending forever', () => {
+  const { report, root, tree } = shop();
+  report({}, { backup: undefined });
+  expect(protectionAt(root)).toEqual({ state: 'pending' });
+  root.nowMs += 31 * 60 * MINUTE_MS;
+  tree.pass(3 * MINUTE_MS);
+  expect(alertsOf(root)).toEqual(['application db has unprotected data at ulm']);
+});

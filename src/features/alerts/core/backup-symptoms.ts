@@ -20,7 +20,8 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
   let users: DataUsers | undefined;
   for (const record of state.volumes.reported()) {
     const { backup, folders = [], wasEmptied } = record;
-    const isSuspect = backup && protectionOf(record, referenceMs).state === 'unprotected';
+    const isInUse = backup || record.binding === 'used';
+    const isSuspect = isInUse && protectionOf(record, referenceMs).state === 'unprotected';
     if (!(isSuspect || backup?.verifyProblem || wasEmptied)) continue;
     // No backup can help data that is gone, and a service that waits for it has its own alert.
     if (['missing', 'lost'].includes(record.state) || state.volumes.isFormer(record.child))
@@ -29,7 +30,8 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
     const application = users.applicationOf(record);
     if (application === undefined) continue;
     const path = pathOfNode(record).split('/');
-    const node = path.pop();
+    const namesNode = record.node || state.children.get(record.child)?.record.kind !== 'cluster';
+    const node = namesNode ? path.pop() : path.at(-1);
     const subject = { ...splitLevel(application), source: path.join('/') };
     // The alert already names the site, and the only node of a site usually has the same name.
     const prefix = node === path.at(-1) ? '' : `${node}: `;
@@ -38,7 +40,7 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
     const protection = protectionOf(record, referenceMs, users.ordersFor(record));
     const { isOverdue, reason = '' } = protection;
     if (isOverdue) add('BackupOverdue', reason.replace('overdue: ', ''), OVERDUE_MS);
-    else if (backup && protection.state === 'unprotected' && reason !== backup.verifyProblem)
+    else if (isInUse && protection.state === 'unprotected' && reason !== backup?.verifyProblem)
       add('DataUnprotected', reason, OBSTACLE_MS);
     if (backup?.verifyProblem) add('BackupVerifyFailed', backup.verifyProblem, 0);
     if (wasEmptied) add('DataEmptied', `${folders.join()} had files at its last use`, 0);

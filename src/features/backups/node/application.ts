@@ -1,4 +1,9 @@
-/** One application on this node: its instances, its folders and its snapshots. */
+/**
+ * One application on this node: its instances, its folders and its snapshots.
+ *
+ *  - backups/no-partial-snapshot: No snapshot is taken while some of the application's data is
+ *    missing, because it would displace the complete ones.
+ */
 
 import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
@@ -9,10 +14,10 @@ import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BackupOrder } from '../../../core/model/messages/backup-orders.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import { expectsHostFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { isExpected, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
 import { programOf } from '../../../core/model/spec/spec-change.ts';
-import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
+import { fullVolumeName, HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import {
   applicationOfUser,
   type DataFolders,
@@ -161,7 +166,7 @@ export class LocalApplication {
 
   /**
    * The folders that belong in a snapshot, or null if there are none. Rejects with
-   * `volume_missing`, because snapshots of a part of the data would displace the complete ones.
+   * `volume_missing` (backups/no-partial-snapshot).
    */
   async findData(includesExempt = false): Promise<DataSurvey | null> {
     const { folders, members, policy } = this;
@@ -173,10 +178,10 @@ export class LocalApplication {
         one.state === 'missing' && used.includes(folderOf(one)) && !findExemption(policy, one),
     );
     if (missing) throw new CodedError('volume_missing', missing.name);
-    // On a replacement box, an empty host folder may exist before its data has been restored.
-    for (const name of members.filter(expectsHostFolders).map(hostVolumeOf))
-      if (!reports.some((one) => one.name === name) && !findExemption(policy, { name }))
-        throw new CodedError('volume_missing', name);
+    // A replacement box has no record of the data that has yet to be restored.
+    for (const data of members.flatMap(listExpectedData))
+      if (!reports.some((one) => one.name === data.name) && !findExemption(policy, data))
+        throw new CodedError('volume_missing', data.name);
     const survey = await surveyData(this, reports, includesExempt);
     const existing = await this.keepExisting(survey);
     if (existing && Object.values(existing).some(({ length }) => length > MAX_FOLDERS))
@@ -213,6 +218,13 @@ export class LocalApplication {
     const path = hostFolders.find((one) => overlaps(one, own));
     if (path) throw new CodedError('conflict', `${path} overlaps the data directory of the node`);
   }
+}
+
+function listExpectedData(member: Assignment): Pick<VolumeReport, 'folders' | 'name'>[] {
+  return (member.knownVolumes ?? []).filter(isExpected).map(({ folder, ...volume }) => ({
+    name: fullVolumeName(dataUserOf(member).owner, volume),
+    ...(folder && { folders: [folder] }),
+  }));
 }
 
 /** The name under which the node records the host folders of an instance. */

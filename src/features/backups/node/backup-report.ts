@@ -31,7 +31,8 @@ export function reportBackup(
   const { components, name, policy, snapshots } = application;
   const { copies, damaged, obstacles, stored, unchanged } = snapshots.index;
   const folder = folderOf(data);
-  const exemption = survey?.special.includes(folder) ? 'none' : findExemption(policy, data);
+  const isSpecial = data.state !== 'missing' && survey?.special.includes(folder);
+  const exemption = isSpecial ? 'none' : findExemption(policy, data);
   const gap = survey?.gaps.get(folder);
   const hasData = ({ hostFolders, omittedMounts = [], volumes }: VolumeSnapshot) =>
     volumes.includes(folder) ||

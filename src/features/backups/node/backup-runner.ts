@@ -11,6 +11,7 @@ import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, type ErrorCode, withoutTitle } from '../../../core/model/errors.ts';
 import type { ReportedBackup, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
+import { findExemption } from '../../../data/core/backup-settings.ts';
 import { COPY_LOST } from '../../../data/core/backup-status.ts';
 import { backupLimits } from '../core/limits.ts';
 import { type BackupSchedule, continueOrder, findExpired, isBackup } from '../core/policy.ts';
@@ -21,7 +22,7 @@ import { reportBackup, STORE_IS_LOCAL } from './backup-report.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
 import type { SnapshotIndex } from './local-snapshots.ts';
 import { verifySnapshot } from './restore.ts';
-import { type DataSurvey, surveyData } from './survey.ts';
+import { type DataSurvey, folderOf, surveyData } from './survey.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 
 /**
@@ -103,7 +104,8 @@ export class BackupRunner {
     );
     if ((expired.length > 0 || snapshots.index.isPruneDue) && this.#uploading === 0)
       this.#attempt('cleanup', () => this.remove(expired));
-    for (const to of COPY_DESTINATIONS) {
+    // A new policy may exclude data that is waiting to be copied.
+    for (const to of isEqual(orders, snapshots.index.orders) ? COPY_DESTINATIONS : []) {
       const candidates = policy.copyTo.includes(to) ? snapshots.all : [];
       const next = candidates.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
       if (next) this.#attempt(to, () => this.#upload(next, to, UNWATCHED), this.#isUnasked(next));
@@ -130,13 +132,22 @@ export class BackupRunner {
     const data = [...new Set(own.map(({ name }) => name))];
     const hasNewOrders = !isEqual(orders, earlier);
     const hasNewData = data.some((name) => !before.includes(name));
+    // A copy has all files of its repository, so excluded data needs a new one.
+    const exempt = own.filter((one) => findExemption(this.#application.policy, one)).map(folderOf);
+    const wouldSendExempt = snapshots.all.some(
+      (one) =>
+        this.#needsCopy(one, 'store') &&
+        [...one.volumes, ...one.hostFolders].some((folder) => exempt.includes(folder)),
+    );
     if (hasNewOrders || hasNewData)
       await snapshots.change((index) => {
         index.orders = [...orders];
         index.data = [...new Set([...before, ...data])].slice(-limits.reportedVolumes);
         if (earlier) index.scheduledSinceMs = referenceMs;
         // The new policy may be the remedy, so a night that has failed is repeated at once.
-        if (hasNewOrders && index.obstacles.snapshot && index.lastRunMs.snapshot)
+        const hasFailed = index.obstacles.snapshot || wouldSendExempt;
+        if (hasNewOrders && wouldSendExempt) delete index.current;
+        if (hasNewOrders && hasFailed && index.lastRunMs.snapshot)
           index.lastRunMs.snapshot -= DAY_MS;
         if (hasNewOrders) index.obstacles = {};
       });

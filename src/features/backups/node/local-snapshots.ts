@@ -1,6 +1,7 @@
 /**
  * The snapshots of one application on this node: `backups/APPLICATION/index.json`, and beside it a
- * folder and a password file for each repository. There is more than one only after damage.
+ * folder and a password file for each repository. A new repository follows damage, or the exclusion
+ * of data that was still to be copied.
  */
 
 import { randomBytes } from 'node:crypto';

@@ -10,6 +10,7 @@ import {
   listDataMounts,
 } from '../../../data/core/application-data.ts';
 import { findExemption } from '../../../data/core/backup-settings.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import { explainPartial, explainUnreadable, isOnNetwork } from '../core/gaps.ts';
 import type { LocalApplication } from './application.ts';
 
@@ -54,8 +55,12 @@ export async function surveyData(
       continue;
     }
     await requireResponsive([path]);
-    const found = await stat(path).catch(() => null);
-    if (!found?.isDirectory() && !found?.isFile()) {
+    const found = await stat(path).catch(systemCode);
+    if (typeof found === 'string' && found !== 'ENOENT') {
+      gaps.set(path, `${path} cannot be read (${found})`);
+      continue;
+    }
+    if (typeof found === 'string' || !(found.isDirectory() || found.isFile())) {
       special.push(path);
       continue;
     }

@@ -371,9 +371,11 @@ export function checkFields(field: ComposeField, section: string): void {
   }
 }
 
+const EXTENSIBLE_SECTIONS = ['', 'services.*', 'services.*.volumes', 'volumes.*'];
+
 function checkUnknown(name: string, field: ComposeField, section: string): void {
-  if (name === 'x-tendril' && section !== '' && section !== 'services.*')
-    field.refuse('belongs at the top of the file, or directly in a service');
+  if (name === 'x-tendril' && !EXTENSIBLE_SECTIONS.includes(section))
+    field.refuse('belongs at the top of the file, or directly in a service, a volume or a mount');
   if (name !== 'x-tendril' && name.startsWith('x-') && nearest(name.slice(2), ['tendril']))
     field.note('is ignored; did you mean x-tendril?');
   if (name.startsWith('x-')) return;

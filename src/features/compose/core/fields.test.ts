@@ -22,6 +22,19 @@ function web(lines: string, more = '') {
 }
 
 describe('fields', () => {
+  it('a volume or a mount can be a cache, or go without backups', () => {
+    const mount = (source: string) =>
+      `{ type: bind, source: ${source}, target: /${source.at(-1)}, x-tendril: { cache: true } }`;
+    const { spec } = web(
+      `volumes: ["films:/films", ${mount('/srv/a')}, ${mount('./b')}]`,
+      'volumes: { films: { x-tendril: { backup: none } } }',
+    );
+    expect(spec).toMatchObject({
+      mounts: [{ source: '/srv/a', cache: true }],
+      volumes: [{ backup: 'none' }, { path: '/b', cache: true }],
+    });
+  });
+
   it.each<[string, object]>([
     ['command: npm start "a b"', { command: ['npm', 'start', 'a b'] }],
     ['command: [sh, -c, "a && b"]', { command: ['sh', '-c', 'a && b'] }],

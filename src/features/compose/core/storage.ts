@@ -165,6 +165,7 @@ function mountPath(
   { draft, item, readOnly, target }: MountRequest,
   field: ComposeField,
   application: ApplicationDraft,
+  declared?: ComposeField,
 ): ProjectPath | undefined {
   const source = expandHome(field);
   const create = item.at('bind', 'create_host_path').flag();
@@ -172,7 +173,12 @@ function mountPath(
   if (source === undefined) return undefined;
   if (source.startsWith('/')) {
     const mount = { source: cleanPath(source), target, readOnly, create: create || undefined };
-    draft.add('mounts', { ...mount, propagation: propagation.word() }, item);
+    const { backup, cache } = readDataSettings(item, declared);
+    if (backup)
+      item.refuse(
+        'a host folder has no backup settings; use cache: true, or backup.hostFolders: false',
+      );
+    draft.add('mounts', { ...mount, cache, propagation: propagation.word() }, item);
     return undefined;
   }
   if (propagation.isSet) propagation.note('has no effect on a path in the project');
@@ -181,6 +187,19 @@ function mountPath(
     return field.refuse(`${source} is neither a file nor a folder`);
   if (found?.facts === null && create === false) return field.refuse(`${source} does not exist`);
   return found;
+}
+
+/** Reads `x-tendril` of a mount, and of the named volume that it may refer to. */
+function readDataSettings(item: ComposeField, declared = item.with(null)) {
+  const [own, shared] = [item.at('x-tendril'), declared.at('x-tendril')];
+  for (const [name, field] of [...own.entries(), ...shared.entries()])
+    if (name !== 'backup' && name !== 'cache')
+      field.refuse('unknown field; valid fields: backup, cache');
+  const setting = (name: string) => own.at(name).or(shared.at(name));
+  return {
+    backup: setting('backup').choice({ none: 'none' }),
+    cache: setting('cache').flag() || undefined,
+  };
 }
 
 function expandHome(field: ComposeField): string | undefined {
@@ -212,6 +231,7 @@ function mountVolume(
         request,
         device.with([device.word(), subpath ?? []].flat().join('/')),
         application,
+        declared,
       );
     return options.refuse(
       'only o: bind is supported: mount the storage on the node, and use its path',
@@ -227,6 +247,7 @@ function mountVolume(
     subpath,
     accessFromImage: true,
     noCopy: item.at('volume', 'nocopy').flag() || undefined,
+    ...readDataSettings(item, declared),
   };
   draft.add('volumes', volume, item);
   return undefined;
@@ -250,7 +271,11 @@ function mountFolderVolume(
     );
   // A bind mount hides the files of the image, so the volume must not copy them.
   const volume = { name, owner: application.name, path: target, subpath, noCopy: true };
-  draft.add('volumes', { ...volume, readOnly: readOnly || undefined }, item);
+  draft.add(
+    'volumes',
+    { ...volume, ...readDataSettings(item), readOnly: readOnly || undefined },
+    item,
+  );
   if (root.facts === null || application.seeds.has(name)) return;
   const isEmpty = isEmptyFolder(root);
   // A service with a `user` cannot take over its folder, and Postgres refuses one of another owner.

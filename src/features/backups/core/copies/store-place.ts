@@ -11,7 +11,7 @@ export function isStoreOnLeader(state: OrchestratorState, startedWithParent: boo
 }
 
 export interface CopyAllowance {
-  /** Empty for the site's link, which all its nodes share, or else a node with a metered link. */
+  /** Empty for the site's link, which all its nodes share, or else the name of a node. */
   readonly link: string;
   readonly monthlyBytes: number;
 }
@@ -28,5 +28,8 @@ export function findAllowance(
   });
   if (site.hasParent && !isStoreOnLeader(state, true)) return within('', site.monthlyBudget);
   const { link, monthlyBudget } = linkSettingsOf(state, node);
-  return link === 'metered' || monthlyBudget ? within(node, monthlyBudget) : null;
+  // A node of the root may be a shop too.
+  return !site.hasParent || link === 'metered' || monthlyBudget
+    ? within(node, monthlyBudget)
+    : null;
 }

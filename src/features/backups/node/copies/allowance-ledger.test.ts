@@ -26,11 +26,11 @@ test('backups/within-allowance: neither a restart nor a lost clock renews it', a
   expect(await sendAfterRestart(600, 600, JULY)).toBe(true);
 });
 
-test("a site has 200 MB or a quarter of its budget, and the root's nodes have no limit", () => {
+test('a site or a node of the root has 200 MB, or a quarter of its budget', () => {
   const { state } = new TestOrchestrator().core;
   const bytesFor = (site: Parameters<typeof findAllowance>[2]) =>
     findAllowance(state, 'box', site)?.monthlyBytes;
   expect(bytesFor({ hasParent: true })).toBe(200_000_000);
   expect(bytesFor({ hasParent: true, monthlyBudget: 4e9 })).toBe(1e9);
-  expect(bytesFor({ hasParent: false })).toBeUndefined();
+  expect(bytesFor({ hasParent: false })).toBe(200_000_000);
 });
