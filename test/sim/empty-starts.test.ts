@@ -36,6 +36,7 @@ test('a renamed service waits at the data, and adopts it', async () => {
   expect([...world.reasons.values()].join()).toMatch(
     /volume adopt db\/data postgres\/data.*volume restore.*accept-loss db\/data/,
   );
+  expect(await world.request(adopt('db/data', 'postgres/dat'))).toMatchObject({ ok: false });
   await world.request(adopt('db/data', 'postgres/data'));
   expect(world.serving).toEqual(['data-1 on a']);
   expect(rows(world)).toEqual(['postgres/data a ok']);

@@ -32,6 +32,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'migrate-directory.ts': 'swaps folders',
   'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
+  'restore.ts': 'gives the folders of a draft their current names',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
   'upper-folder.ts': 'moves the files of a container to a new folder',
   'used-volumes.ts': 'sets folders aside',

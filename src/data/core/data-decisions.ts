@@ -20,6 +20,7 @@ import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { type DataRecord, hasId, ownerInName } from './data-table.ts';
 import { changeKnownData, childrenToldOf, findAbsent } from './known-data.ts';
+import { DataUsers } from './protection.ts';
 import { releaseRecord } from './removed-children.ts';
 import { isMounted, unmountedPathsOf } from './unmounted-data.ts';
 import { servicesOf } from './volume-requests.ts';
@@ -123,6 +124,8 @@ export const adoptVolume: RequestHandler<'adoptVolume'> = (state, { child, from,
     return refuseRequest('not_found', `the data of volume ${from}${child ? ` on ${child}` : ''}`);
   if (sources.some((one) => isMounted(state, one)))
     return refuseRequest('conflict', `a service still mounts ${from}; apply the new name first`);
+  if (state.volumes.named(to).length === 0 && !new DataUsers(state).applicationOf({ name: to }))
+    return refuseRequest('not_found', `a service that mounts ${to}; apply it first`);
   const targets = state.volumes
     .named(to)
     .filter((target) => sources.some((source) => source.child === target.child));

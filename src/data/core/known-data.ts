@@ -16,6 +16,7 @@ import { isSameProgram } from '../../core/model/spec/spec-change.ts';
 import {
   fullVolumeName,
   hasState,
+  isImageVolumes,
   keepsImageVolumes,
   listedVolumesOf,
   possibleVolumesOf,
@@ -27,8 +28,9 @@ import type { InstanceRecord, ServiceRecord } from '../../core/orchestrator/stat
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../core/placement/requirement.ts';
 import { reviseAssignment } from '../../services/reconcile/core/services.ts';
-import { type DataRecord, hasId } from './data-table.ts';
-import { isMounted, listUnmountedFor } from './unmounted-data.ts';
+import { listDataMounts } from './application-data.ts';
+import { type DataRecord, hasId, ownerInName } from './data-table.ts';
+import { findMeantData, isMounted, listUnmountedFor } from './unmounted-data.ts';
 import { describeVolumes, ownerOf, ownerOfService, WAITS_FOR_VOLUMES } from './volumes.ts';
 
 /** The data for the instance's assignment, or undefined if there is none. */
@@ -47,15 +49,18 @@ export function knownVolumesOf(
       const { aliases, folders, id, isDisposable } = record;
       if (record.state === 'deleted' || isDisposable) return [];
       const one = owner === undefined ? { name, id } : { name, owner, id };
+      const names = aliases && { aliases: aliases.map(refer) };
       if (record.name === volume)
-        return [{ ...one, ...(folders && { folder: folders[0] }), ...lossOf(record) }];
+        return [{ ...one, ...names, ...(folders && { folder: folders[0] }), ...lossOf(record) }];
       const isGiven = aliases?.includes(volume) && record.state !== 'lost';
-      return isGiven && !isMounted(state, record, user) ? [{ ...one, from: refer(record) }] : [];
+      return isGiven && !isMounted(state, record, user)
+        ? [{ ...one, from: refer(record.name) }]
+        : [];
     }),
   );
   const unmounted = listUnmountedFor(state, user, child).map(
     ({ paths, record }): KnownVolume => ({
-      ...refer(record),
+      ...refer(record.name),
       id: record.id,
       paths,
       ...(record.folders && { folder: record.folders[0] }),
@@ -91,8 +96,9 @@ function lossOf({ state }: DataRecord): Pick<KnownVolume, 'isLost'> {
   return state === 'lost' ? { isLost: true } : {};
 }
 
-/** Names the record as a spec of its own namespace and level would. */
-function refer({ name, owner }: DataRecord): Required<VolumeReference> {
+/** Names a volume as a spec of its own namespace and level would. */
+function refer(name: string): Required<VolumeReference> {
+  const owner = ownerInName(name);
   return { name: name.slice(owner.length + 1), owner: shortName(splitLevel(owner).name) };
 }
 
@@ -153,6 +159,39 @@ export function findAbsent(
       .some((one) => hasId(one) && isExpected(one));
   };
   return byFullName(owner, expected.filter(isAbsent));
+}
+
+/** The names that a service's volumes have had, and those of the data that they could adopt. */
+export function listFormerNames(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  spec: ServiceSpec,
+): { readonly name: string; readonly former: string }[] {
+  const owner = ownerOfService(service);
+  const nameOf = (volume: VolumeReference) => fullVolumeName(owner, volume);
+  const known = service.knownVolumes ?? [];
+  const renamed = possibleVolumesOf(spec)
+    .map(nameOf)
+    .flatMap((name) =>
+      [
+        ...state.volumes.named(name).flatMap(({ aliases = [] }) => aliases),
+        ...known
+          .flatMap((one) => (nameOf(one) === name ? (one.aliases ?? one.from ?? []) : []))
+          .map(nameOf),
+      ].map((former) => ({ name, former })),
+    );
+  const unmounted = [
+    ...findMeantData(state, { owner, spec }),
+    ...known.map((one) => ({ name: nameOf(one), paths: one.paths })),
+  ];
+  const meant = listDataMounts(owner, spec).flatMap(({ folders, name, path }) =>
+    unmounted.flatMap((one) =>
+      !folders && one.paths?.includes(path) ? { name, former: one.name } : [],
+    ),
+  );
+  return [...renamed, ...meant].filter(
+    ({ former, name }) => isImageVolumes(former) === isImageVolumes(name),
+  );
 }
 
 interface VolumeDemand {

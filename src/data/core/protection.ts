@@ -100,7 +100,7 @@ export class DataUsers {
   }
 
   /** Undefined for the data of a deleted service. */
-  applicationOf({ name }: DataRecord): string | undefined {
+  applicationOf({ name }: Pick<DataRecord, 'name'>): string | undefined {
     return this.#users.get(name)?.application;
   }
 

@@ -76,7 +76,7 @@ export function describeEmptyStart(service: string, mount: DataMount, meant: Kno
   const use = isSameKind ? `tendril volume adopt ${old} ${fresh}` : 'apply the earlier mount again';
   return [
     `${mount.folders?.[0] ?? fresh} would start empty at ${mount.path}, where ${meant.folder ?? old} was last mounted;`,
-    `use that data (${use}), restore a snapshot (tendril volume restore),`,
+    `use that data (${use}), restore a snapshot (tendril volume restore ${service}),`,
     `or start empty (tendril volume accept-loss ${old})`,
   ].join(' ');
 }

@@ -19,7 +19,7 @@ vi.setConfig({ testTimeout: 600_000 });
 
 const BOUND_MS = 180_000;
 const TILL = {
-  runtime: 'process',
+  runtime: 'process' as const,
   command: ['sleep', '100d'],
   volumes: [{ name: 'data', path: 'data' }],
 };
@@ -196,6 +196,39 @@ test('data that gets none after a refused copy stays off the link, and frees the
   await declare('none');
   const findStored = async () => (await list('till')).find(({ storedAtMs }) => storedAtMs);
   expect((await fleet.until('a copy', findStored, BOUND_MS)).volumes).toEqual(['till.1/data']);
+});
+
+test('a snapshot from before a rename restores into the new volume, also on a new box', async () => {
+  const { attempt, fleet, tendril, untilShown } = await openFleet();
+  await fleet.addOrchestrator('ulm', 'root', true);
+  const declare = (name: string) =>
+    fleet.apply('root', 'till', {
+      ...TILL,
+      replicas: 'per-site',
+      volumes: [{ name, path: 'data' }],
+    });
+  const salesIn = (name: string) =>
+    join(fleet.node('ulm').directory, 'volumes/till.1', name, 'sales');
+  await declare('data');
+  await untilShown('get volumes', /pending/);
+  await fleet.running('root', 'till', 1, BOUND_MS);
+  await writeFile(salesIn('data'), 'apple');
+  await tendril('volume snapshot till --on ulm');
+  await declare('pg');
+  await fleet.until('the adoption', () => tendril('volume adopt till/data till/pg'), BOUND_MS);
+  const hasMoved = async () => !(await tendril('get volumes')).includes('till/data');
+  await fleet.until('the root knows the new name', hasMoved, BOUND_MS);
+  await writeFile(salesIn('pg'), 'damaged');
+  await tendril('volume restore till --on ulm --yes');
+  expect(await readFile(salesIn('pg'), 'utf8')).toBe('apple');
+
+  await fleet.node('ulm').powerCut();
+  await rm(fleet.node('ulm').directory, { recursive: true });
+  await attempt('site replace ulm --yes');
+  await fleet.addOrchestrator('ulm', 'root', true);
+  await untilShown('get volumes', /pg .*missing/);
+  await fleet.until('the restore', () => tendril('volume restore till --on ulm --yes'), BOUND_MS);
+  expect(await readFile(salesIn('pg'), 'utf8')).toBe('apple');
 });
 
 test("data on the root's own machine is unprotected until a person says none", async () => {

@@ -126,6 +126,8 @@ const knownVolumeSchema = z.strictObject({
   folder: z.optional(boundedString(limits.reportedFoldersLength)),
   /** The data still has this other name, which the node changes. */
   from: z.optional(referenceSchema),
+  /** Its other names, under which earlier snapshots have it. */
+  aliases: z.optional(z.array(referenceSchema).check(maxItems(limits.dataAliases))),
   /** Set for data that is no longer mounted at these paths, so new storage there has to wait. */
   paths: z.optional(pathsSchema),
   /** An operator has accepted the loss of this volume. */
@@ -147,5 +149,5 @@ export function describeRemedy(volume: string): string {
   const adopt = isHostFolders(volume)
     ? ''
     : ` use other data (tendril volume adopt OTHER ${volume}),`;
-  return `restore it (tendril volume restore),${adopt} or start without it (tendril volume accept-loss ${volume})`;
+  return `restore it (tendril volume restore ${volume.split('/')[0]}),${adopt} or start without it (tendril volume accept-loss ${volume})`;
 }

@@ -13,7 +13,9 @@ import {
   foldersOfApplication,
   foldersWrittenBy,
 } from '../../../data/core/application-data.ts';
+import { listFormerNames } from '../../../data/core/known-data.ts';
 import { ownerOfService } from '../../../data/core/volumes.ts';
+import { backupLimits } from './limits.ts';
 import type { DataLayout } from './node-calls.ts';
 
 /** In a deeper tree, a user at a site has to add the level to a name, as in `shop.4`. */
@@ -64,12 +66,17 @@ export function locateData(state: OrchestratorState, name: string): LocatedData 
       folders: [...foldersWrittenBy([one]).hostFolders],
     }))
     .filter((one) => one.folders.length > 0);
+  const formerNames = members
+    .flatMap(({ service, spec }) => listFormerNames(state, service, spec))
+    .filter(({ former, name }) => own.includes(name) && !own.includes(former))
+    .slice(0, backupLimits.snapshotFolders);
   return {
     layout: {
       application,
       volumes: [...folders.volumes],
       hostFolders: [...folders.hostFolders],
       hostVolumes,
+      ...(formerNames.length > 0 && { formerNames }),
     },
     members,
     holders: [...new Set(holders)].sort(),

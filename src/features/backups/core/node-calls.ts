@@ -68,6 +68,12 @@ export type JobAction = z.output<typeof jobActionSchema>;
 const layoutSchema = z.strictObject({
   application: applicationNameSchema,
   ...folderFields,
+  /** A snapshot from before a rename has the volume `name` as `former`. */
+  formerNames: z.optional(
+    z
+      .array(z.strictObject({ name: volumeNameSchema, former: volumeNameSchema }))
+      .check(maxItems(backupLimits.snapshotFolders)),
+  ),
   /** See `VolumeReplacement`. */
   hostVolumes: z.optional(
     z

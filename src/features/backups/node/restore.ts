@@ -9,7 +9,7 @@
  *    folder, or delete a path that it reads, while that application is running.
  */
 
-import { link, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { link, lstat, mkdir, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { listMountPoints, requireResponsive } from '../../../adapters/native/host-folder-probe.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -83,7 +83,8 @@ export async function restoreSnapshot(
   const { volumes } = application.components.agent;
   await volumes.files.withDraft(application.name, async (draft) => {
     const { hostFolders } = layout;
-    const snapshot = await unpack(application, { ...action, draft, hostFolders, progress });
+    const unpacked = await unpack(application, { ...action, draft, hostFolders, progress });
+    const snapshot = { ...unpacked, volumes: await applyRenames(unpacked.volumes, layout, draft) };
     const saved = [...snapshot.volumes, ...snapshot.hostFolders];
     // The orchestrator decides which folders are replaced, because a snapshot can be forged.
     const host = await findSavedFolders(hostFolders, snapshot, draft);
@@ -116,6 +117,25 @@ export async function restoreSnapshot(
       index.undoPoints = dropUndone(index.undoPoints, application.members.map(digestProgram));
     });
   await waitUntilReady(application, progress);
+}
+
+/** Gives the volumes in the draft their current names, and returns all their names. */
+async function applyRenames(
+  saved: readonly string[],
+  { formerNames = [] }: DataLayout,
+  draft: string,
+): Promise<string[]> {
+  let volumes = [...saved];
+  for (const { former, name } of formerNames) {
+    if (isAmong(volumes)(name) || !isAmong(volumes)(former)) continue;
+    if ((await inspectDraft(draft, former)) !== 'plain') continue;
+    if ((await inspectDraft(draft, name)) !== 'absent') continue;
+    const target = join(draft, draftPathOf(name));
+    await mkdir(dirname(target), { recursive: true });
+    await rename(join(draft, draftPathOf(former)), target);
+    volumes = [...volumes.filter((one) => !isAmong([former])(one)), name];
+  }
+  return volumes;
 }
 
 /** Ignores the level in the names of volumes. */

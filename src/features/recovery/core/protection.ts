@@ -90,8 +90,8 @@ function explainUnprotected(state: OrchestratorState): string {
   const obstacle = findObstacle(state);
   if (obstacle !== null) return obstacle;
   if (!settings?.schedule) return 'it has no schedule; run tendril backup setup --key recovery.key';
-  const why = lastRun?.problem ?? 'see tendril backup status';
-  return `no backup with its current keys has left its machine: ${why}`;
+  const why = lastRun?.problem ? `: ${lastRun.problem}` : '';
+  return `no backup with its current keys has left its machine${why}`;
 }
 
 /** Why no backup can leave the machine, whatever the network does. Null if one can. */

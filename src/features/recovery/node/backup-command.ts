@@ -126,7 +126,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
         shell.stdout.write(
           rows.length > 0
             ? formatTable({ head: ['NAME', 'SIZE', 'STORED'], rows })
-            : 'There are no backups.\n',
+            : 'The store has no backups. For those at members, see tendril backup status.\n',
         );
       }),
   );
