@@ -383,6 +383,7 @@ it('writes nothing and sends only heartbeats in an idle hour', async () => {
   const s = await Scenario.boot();
   await s.apply('web', { replicas: 4 });
   await s.settled();
+  await s.world.run(16 * MINUTE); // until the root has raised the alert about its missing backup
   const writes = () => s.world.machines().reduce((sum, machine) => sum + machine.disk.syncs, 0);
   const before = { writes: writes(), others: s.world.network.carried.others, starts: s.starts() };
   await s.world.run(60 * MINUTE);
