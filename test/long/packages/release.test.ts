@@ -104,6 +104,7 @@ describe('nothing is released', () => {
 
   test('from uncommitted changes, or if the build depends on its folder', async () => {
     await shell(`git init -q broken; cd broken; cp -r ../source/scripts .; mkdir dependency
+      (cd ../source; cp --parents src/core/base/programs/oldest-versions.json ../broken)
       echo '{"version":"1.0.0","scripts":{"release":"node scripts/release.mjs"}}' >package.json
       echo '{"name":"dependency","version":"1.0.0"}' >dependency/package.json
       npm install --package-lock-only --offline --no-audit ./dependency; ${COMMIT}
