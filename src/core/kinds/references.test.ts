@@ -47,7 +47,7 @@ const OTHER_TEXTS = `
   outputs.*.path volumes.*.name volumes.*.path mounts.*.source mounts.*.target tmpfs.*.path
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name
   uses.*.names.* uses.*.port publish.*.at.* publish.*.host publish.*.path sharedWith.*
-  variants.*.runtime
+  publish.*.trustedProxies.* variants.*.runtime
   variants.*.architecture placement.architecture.* placement.labels.* placement.location
   placement.site placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select

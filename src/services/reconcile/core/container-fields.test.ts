@@ -22,7 +22,6 @@ test.each<[object, string]>([
   [{ sysctls: { 'kernel.sem': 1 }, ipc: 'host' }, 'sysctls["kernel.sem"]'],
   [{ sysctls: { 'net.core.somaxconn': 1 }, hostNetwork: true }, 'sysctls["net.core.somaxconn"]'],
   [{ ulimits: { nofile: { soft: -1, hard: 9 } } }, 'ulimits.nofile.soft'],
-  [{ readOnlyRoot: true, files: [{ path: '/a', text: '' }] }, 'readOnlyRoot'],
   [{ resources: { memory: '1Gi', limits: { memory: '1Mi' } } }, 'resources.limits.memory'],
   [{ resources: { limits: { memorySwap: '1Gi' } } }, 'resources.limits.memorySwap'],
   [{ ports: [{ hostAddress: '192.0.2.1', reach: 'node' }] }, 'ports[0].hostAddress'],

@@ -143,8 +143,8 @@ test('without a self-organising service, no probe is opened and no time is measu
   const node = new MeasuredNode(service({}));
   await node.driver.start();
   const sleepsUntilMs = node.clock.nextAtMs() ?? 0;
-  // The next timer is the check of the node's conditions. A measurement would come sooner.
-  expect(sleepsUntilMs - node.clock.nowMs()).toBe(10_000);
+  // The next timer is the check of the node's devices. A measurement would come sooner.
+  expect(sleepsUntilMs - node.clock.nowMs()).toBe(5_000);
   await node.pass(120);
   expect(node.opened).toBe(0);
   await node.driver.close();
