@@ -8,6 +8,7 @@ import { type Bench, type BenchContext, type Figure, figure, timeOf } from '../b
 import { readCpuMs } from '../process-usage.ts';
 import { withDeployment } from '../with-deployment.ts';
 import { measureMove } from './move.ts';
+import { measureQuietNight } from './quiet-night.ts';
 import { BenchShop, BOUND_MS, SITE } from './shop.ts';
 
 const UPLINK_MEGABITS = 100;
@@ -24,6 +25,7 @@ export const volumes: Bench = {
     // Behind one router, packets stay in the kernel.
     const add = (name: string) => network.addBehind('router', name);
     try {
+      const night = await measureQuietNight(network);
       return await withDeployment({ network: { add } }, async (edge) => {
         const shop = new BenchShop(edge);
         try {
@@ -31,7 +33,7 @@ export const volumes: Bench = {
           await shop.open(context.megabytes);
           const figures = await measureBackups(shop, network, context);
           context.logProgress('moving the database');
-          return [...figures, await measureMove(shop, network)];
+          return [...figures, await measureMove(shop, network), night];
         } finally {
           await shop.close();
         }
@@ -131,7 +133,7 @@ async function loseLocalData(shop: BenchShop): Promise<void> {
 
 function compareTimes(name: string, seconds: number, resticSeconds: number): Figure {
   const comparison = `${seconds.toFixed(1)} s; restic: ${resticSeconds.toFixed(1)} s`;
-  return figure({ name, unit: '× restic', goal: { atMost: 1.5 }, comparison }, [
+  return figure({ name, unit: '× restic', goal: { atMost: 1.15 }, comparison }, [
     seconds / resticSeconds,
   ]);
 }

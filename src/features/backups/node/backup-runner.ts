@@ -22,6 +22,7 @@ import { reportBackup, STORE_IS_LOCAL } from './backup-report.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
 import type { SnapshotIndex } from './local-snapshots.ts';
 import { verifySnapshot } from './restore.ts';
+import { whileSendingAhead } from './send-ahead.ts';
 import { type DataSurvey, folderOf, surveyData } from './survey.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 
@@ -229,7 +230,10 @@ export class BackupRunner {
         );
       }
       const order = { folders, progress, trigger: 'manual' } as const;
-      return { gaps: folders.gaps, snapshot: await takeSnapshot(application, order) };
+      const take = () => takeSnapshot(application, order);
+      const isSent = policy.copyTo.includes('store');
+      const snapshot = await (isSent ? whileSendingAhead(application, take) : take());
+      return { gaps: folders.gaps, snapshot };
     });
     await this.#noteOutcome('snapshot', undefined);
     const name = `snapshot ${snapshot.id.slice(0, 8)}`;

@@ -3,7 +3,7 @@
  */
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
 import type { CopyGrant } from '../core/copies/child-access.ts';
-import type { ListedSnapshot, SnapshotCopy } from '../core/snapshot.ts';
+import type { ListedSnapshot, SnapshotCopy, VolumeSnapshot } from '../core/snapshot.ts';
 
 export interface CopyTransfer {
   /** The restic repository on this node. */
@@ -34,6 +34,11 @@ export interface SnapshotCopies {
    * `snapshot_damaged` if a local file does not match its name.
    */
   upload(to: CopyDestination, copy: SnapshotCopy, transfer: CopyTransfer): Promise<number>;
+  /** Sends packs to the store before their snapshot is complete, so that `upload` skips them. */
+  sendAhead(
+    packs: Pick<VolumeSnapshot, 'application' | 'repository'> & Pick<SnapshotCopy, 'files'>,
+    transfer: CopyTransfer,
+  ): Promise<void>;
   /** Finds the nearest copy. Rejects with `not_found` if this node may read none. */
   open(application: string, id: string, signal: AbortSignal): Promise<OpenedCopy>;
   /**

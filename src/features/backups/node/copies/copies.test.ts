@@ -381,6 +381,17 @@ test('backups/store-decides-retention: a copy stays for `retain` after it was su
   expect(await check(latest)).toBe(true);
 });
 
+test('packs that were sent ahead survive a sweep, and are not sent again', async () => {
+  await store(1);
+  const copy = await takeSnapshot(2);
+  await tree.box.sendAhead({ application, repository, files: copy.files.slice(1, 2) }, local());
+  tree.stores.clear();
+  tree.carriedBytes = 0;
+  await upload(copy);
+  expect(tree.carriedBytes).toBeLessThan(PACK_BYTES / 10);
+  await restore(copy);
+});
+
 test('a sweep spares the files of an upload until it is abandoned', async () => {
   const [first, kept, pending] = [await store(1), await store(2), await takeSnapshot(3)];
   tree.linkBytes = PACK_BYTES / 3;

@@ -50,6 +50,13 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
       await transfer.upload(upload).catch(throwCoded);
       return transfer.depth;
     },
+    sendAhead: ({ application, files, repository }, { directory, signal }) =>
+      new ChunkTransfer(components, application, signal).sendAhead({
+        to: 'store',
+        header: { repository },
+        files: files.map(({ bytes, path }) => ({ path, bytes, sha256: path.slice(-64) })),
+        localPathOf: (path) => join(directory, path),
+      }),
     async open(application, id, signal) {
       const found = await new ChunkTransfer(components, application, signal).open(id, []);
       const { password, snapshot } = found.copy;

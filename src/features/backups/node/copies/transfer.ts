@@ -33,12 +33,16 @@ export interface TransferComponents {
   readonly send: SendCopyCall;
 }
 
-interface CopyUpload {
+interface FileUpload {
   readonly to: CopyDestination;
-  readonly header: Omit<CopyHeader, 'list'>;
+  readonly header: Pick<CopyHeader, 'repository'>;
   readonly files: readonly CopyFile[];
   readonly localPathOf: (path: string) => string;
   readonly allowance?: CopyTransfer['allowance'];
+}
+
+interface CopyUpload extends FileUpload {
+  readonly header: Omit<CopyHeader, 'list'>;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
@@ -89,10 +93,7 @@ export class ChunkTransfer {
       // Until the store has the list, it cannot say which of the files it lacks.
       this.#unsentBytes = isListMissing ? listFile.bytes : leftBytes;
       const sendFile = async (file: CopyFile) => {
-        const read =
-          file === listFile
-            ? async ({ bytes, offset }: StorageRange) => list.subarray(offset, offset + bytes)
-            : await openVerified(upload.localPathOf(file.path), file);
+        const read = file === listFile ? readerOf(list) : await openVerified(upload, file);
         for await (const bytes of this.#write(upload, file, offsetOf(file), read)) {
           leftBytes -= bytes;
           if (!isListMissing) onProgress?.(totalBytes - leftBytes, totalBytes);
@@ -107,9 +108,19 @@ export class ChunkTransfer {
     }
   }
 
+  /** Their own list makes the store keep the files, as it does those of an interrupted upload. */
+  async sendAhead(upload: FileUpload): Promise<void> {
+    const list = encodeFileList(upload.files);
+    const listFile = listFileOf({ list: { sha256: hashOf(list), bytes: list.length } });
+    for await (const _ of this.#write(upload, listFile, 0, readerOf(list)));
+    await mapInLanes(upload.files, TRANSFER_LANES, async (file) => {
+      for await (const _ of this.#write(upload, file, 0, await openVerified(upload, file)));
+    });
+  }
+
   /** Yields the size of each accepted chunk. Ends early if the store has lost its place. */
   async *#write(
-    { allowance: terms, header: { repository }, to }: CopyUpload,
+    { allowance: terms, header: { repository }, to }: FileUpload,
     file: CopyFile,
     from: number,
     read: (range: StorageRange) => Promise<Uint8Array>,
@@ -226,7 +237,12 @@ export class ChunkTransfer {
   }
 }
 
-async function openVerified(localPath: string, { path, sha256 }: CopyFile) {
+function readerOf(list: Uint8Array) {
+  return async ({ bytes, offset }: StorageRange) => list.subarray(offset, offset + bytes);
+}
+
+async function openVerified({ localPathOf }: FileUpload, { path, sha256 }: CopyFile) {
+  const localPath = localPathOf(path);
   if ((await hashLocal(localPath)) !== sha256)
     throw new CodedError('snapshot_damaged', `${path} on this node`);
   return async (range: StorageRange) => collect(await readLocal(localPath, range), range.bytes);
