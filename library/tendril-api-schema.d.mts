@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// c53d8a72c73da21aebd37def109e397b6b1c849d0611c0bee8de17863b6f23e0
+// 305ae804da812a03b57ac06bc5cdc93f759cf132e529d633f244b5bd545d7c8a
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -17504,6 +17504,10 @@ export interface operations {
                     name: string;
                     owner?: string;
                   };
+                  aliases?: {
+                    name: string;
+                    owner?: string;
+                  }[];
                   paths?: string[];
                   isLost?: true;
                 }[];
