@@ -119,6 +119,12 @@ test("a service never inherits the VOLUME of another project's service of the sa
   // A new instance takes over only a folder that has been released.
   expect(await compose('delete', 'first', 'db')).toMatchObject({ exitCode: 0 });
   expect(await apply('second')).toMatchObject({ exitCode: 0 });
+  const advice = 'tendril volume accept-loss first-db/image-volumes';
+  const waits = async () =>
+    (await site.api('root').instances('second-db')).some(({ reason }) => reason.includes(advice));
+  await site.until('the new service waits for a decision', waits, BOUND_MS);
+  const decision = await site.cli('--context', 'root', ...advice.split(' ').slice(1));
+  expect(decision).toMatchObject({ exitCode: 0 });
   expect(await query('second-db', findSales)).toBe('0');
   expect(await apply('first')).toMatchObject({ exitCode: 0 });
   expect(await query('first-db', findSales)).toBe('1');

@@ -55,7 +55,7 @@ const untilHog = (state: string, reason: string) =>
 test('a container gets a warning, stops on a low disk, and returns with room', async () => {
   // It writes 2 MB to its own layer, and fills its volume when the file `go` appears there.
   const script =
-    'head -c 2000000 /dev/zero >/layer; until rm /data/go; do sleep 0.2; done 2>&-; ' +
+    'head -c 2000000 /dev/zero >/layer; : >/data/sales; until rm /data/go; do sleep 0.2; done 2>&-; ' +
     'cat /dev/zero >/data/fill; sleep 1000000';
   const spec = {
     runtime: 'container',

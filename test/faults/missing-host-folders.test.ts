@@ -84,10 +84,9 @@ test('an update with a misspelt folder or device does not stop the container', a
   await untilShown(['get', 'services'], /db +RUNNING/);
   const first = await containers();
   await apply({ mounts: [{ source: pathOf('my ssd/bd'), target: '/data' }] });
-  await untilShown(['history', 'db'], /^2 +failed/m);
-  await untilShown(['get', 'services'], /db +RUNNING/);
+  await untilShown(['--site', 'ulm', 'get', 'instances', '-o', 'wide'], /volume accept-loss/);
   await apply({ devices: [{ source: '/dev/ttyUSB77' }] });
-  await untilShown(['history', 'db'], /(^\d+ +failed.*){2}/ms);
+  await untilShown(['history', 'db'], /^3 +failed/m);
   await untilShown(['get', 'services'], /db +RUNNING/);
   expect(await containers()).toBe(first);
 });

@@ -254,7 +254,7 @@ describe('a data directory', () => {
     await writeFile(join(directory, 'format.json'), '{"format": 99}\n');
     const run = await site.cli('up', '--data-dir', directory, '--listen', '127.0.0.1:0');
     expect(run.stderr).toMatch(
-      /^error: The data directory has a format that .* format 99, but .* reads only format \d+/,
+      /^error: The data directory has a format that .* format 99, but .* reads only formats \d+/,
     );
     expect(run.exitCode).toBe(1);
     expect(await readFile(join(directory, 'format.json'), 'utf8')).toBe('{"format": 99}\n');
