@@ -9,8 +9,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { until } from '../conformance/runtime-node.ts';
+
 import { answers, type EngineRig, RunningDocker } from './docker.ts';
+import { until } from './until.ts';
 
 /** Unlike Docker, Podman demands TLS of registries on loopback, too. */
 const REGISTRIES = '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n';
@@ -35,7 +36,7 @@ export async function startPodmanRig(
   await writeFile(join(directory, 'registries.conf'), registries);
   await writeFile(join(directory, 'containers.conf'), `${SETTINGS}runtime = "${runtime}"\n`);
   const rig = new PrivatePodman(directory, enter);
-  await until('Podman answers', () => answers(rig.socketPath));
+  await until('Podman answers', () => answers(rig.socketPath), 30_000);
   return rig;
 }
 
@@ -71,7 +72,12 @@ class PrivatePodman extends RunningDocker implements EngineRig {
     const ended = once(this.#service, 'exit');
     this.#service.kill();
     await ended;
-    await run('umount', [join(this.#directory, 'data/overlay')]).catch(() => undefined);
-    await rm(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+    // The cleanup of the last container runs in the background, and mounts the storage again.
+    const remove = async () => {
+      await run('umount', ['-l', join(this.#directory, 'data/overlay')]).catch(() => undefined);
+      await rm(this.#directory, { recursive: true, force: true });
+      return true;
+    };
+    await until("Podman's storage is removed", remove, 30_000);
   }
 }

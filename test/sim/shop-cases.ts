@@ -124,6 +124,11 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         find: 'hasAnyAt(child: string): boolean {',
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },
+      {
+        file: 'src/data/core/removed-children.ts',
+        find: 'if (acceptsLoss || !isMissed || record.isDisposable) {',
+        replace: 'if (true) {',
+      },
     ],
     caught: /shops\/no-lost-sale: \S+ on linz-3 lacks \d+ of \d+ sales/,
   },
