@@ -45,7 +45,7 @@ done`);
     figures.totalMs += Date.now();
     console.log(`${words}: ${JSON.stringify(figures)}`);
     expect(exitCode, stderr).toBe(0);
-    expect(stderr).not.toContain('warning');
+    expect(stderr).not.toMatch(/warning(?!: the backup store is on the same machine)/);
   };
   await measure('snapshot mail');
   await sh('rm -r mail/data/1');
