@@ -414,6 +414,27 @@ test('a site places no instance until a node has the volume that the parent expe
   ]);
 });
 
+test('a replaced site waits for each host folder of a service, not just for one', () => {
+  const site = new TestOrchestrator();
+  site.runtimes = ['container'];
+  site.node('n1');
+  const mounts = ['/srv/a', '/srv/b'].map((source) => ({ source, target: source }));
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  const knownVolumes = [
+    { name: 'host-folders', id: X, folder: '/srv/a' },
+    { name: 'host-folders', id: Y, folder: '/srv/b' },
+  ];
+  site.fromParent({ id: 'db-7', service: 'db', spec, knownVolumes });
+  const restored = (id: string, folder: string) => ({
+    ...data(id.repeat(16), 'present', 'db.1/host-folders'),
+    folders: [folder],
+  });
+  report(site, 'n1', restored('c', '/srv/a'));
+  expect(site.on('n1')).toEqual([]);
+  report(site, 'n1', restored('c', '/srv/a'), restored('d', '/srv/b'));
+  expect(site.on('n1')).toHaveLength(1);
+});
+
 test.each(['reinstalled', 'reported missing'])(
   'a site gives its own name for a volume of the parent: %s',
   (how) => {

@@ -154,8 +154,10 @@ export function findAbsent(
     if (folder !== undefined && spec && !writableFoldersOf(spec).includes(folder)) return false;
     const isExpected = (one: DataRecord) =>
       one.state !== 'found' || expected.some(({ id }) => id === one.id);
+    // The host folders of a service share a name, and a restore may bring back only some of them.
     return ![volume, ...(from ? [from] : [])]
       .flatMap((one) => state.volumes.named(fullVolumeName(owner, one)))
+      .filter(({ folders }) => folder === undefined || (folders?.[0] ?? folder) === folder)
       .some((one) => hasId(one) && isExpected(one));
   };
   return byFullName(owner, expected.filter(isAbsent));

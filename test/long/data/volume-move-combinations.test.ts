@@ -187,6 +187,11 @@ test('a site with one box keeps its project', async () => {
 
 test('a project moves to another site, whose box loses power just after the commit', async () => {
   await tendril('delete application shop');
+  // The new project has the same paths, so it would wait for a decision about this data.
+  for (const volume of new Set((await tendril('get volumes')).match(/^shop\S+/gm)))
+    await waitFor(`${volume} is deleted`, () =>
+      tendril(`delete volume ${volume} --yes`).then(() => true),
+    );
   await whileCordoned('site', 'jena', () => applyProject('solo', 1));
   await inDatabase('ulm', SELL);
   const target = machine('jena-2');
