@@ -167,7 +167,7 @@ class OneBoxSite {
       volumes: [
         { name: 'data', path: at('data') },
         // Each release gets a new volume, which is filled from the image.
-        ...(isContainer ? [{ name: `etc-${RELEASE}`, path: '/etc' }] : []),
+        ...(isContainer ? [{ name: `etc-${RELEASE}`, path: '/etc', cache: true }] : []),
       ],
       artifacts: [{ name: `app-${RELEASE}`, path: at('app') }],
       configs: [{ name: `till-${RELEASE}`, folder: at('config') }],
