@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { requireResponsive } from './host-folder-probe.ts';
@@ -215,6 +216,20 @@ test('a replacement node waits for a host folder that its parent expects', async
   sh('rm -r mnt/db/base');
   await expect(reboot().place({ ...db, knownVolumes: [known] })).rejects.toThrow('has no files');
   await reboot().place({ ...db, knownVolumes: [{ ...known, isLost: true }] });
+});
+
+test.each([
+  ['has files', 'true', 1],
+  ['is empty', 'rm -r mnt/db/base', 0],
+])('a restore on a replacement node leaves out a host folder that %s', async (_, change, count) => {
+  const { db, reboot, sh } = await usedFolder();
+  sh(`rm -r node; ${change}`);
+  const hostVolumes = [{ name: 'db/host-folders', folders: writableFoldersOf(db.spec) }];
+  const { files } = reboot();
+  await files.withDraft('db', () =>
+    files.replace({ application: 'db', volumes: [], hostFolders: [], hostVolumes }),
+  );
+  expect(await reboot().list()).toHaveLength(count);
 });
 
 test('a file system that hangs is found without blocking a thread', async () => {

@@ -145,9 +145,10 @@ export class HostFolders {
     for (const { folders, name } of hostVolumes)
       await this.#queue.run(async () => {
         const known = foldersOf((await this.#used.read()).get(name));
-        const added = folders
-          .filter((path) => isReplaced(path) && !known.some((one) => one.path === path))
-          .map((path) => ({ path, id: createVolumeId() }));
+        const added: WatchedFolder[] = [];
+        for (const path of folders.filter((one) => !known.some(({ path }) => path === one)))
+          if (isReplaced(path) || (await this.probe.inspect(path)).content === 'files')
+            added.push({ path, id: createVolumeId() });
         if (added.length > 0) await this.#write(name, [...added, ...known]);
       });
   }
