@@ -161,9 +161,9 @@ test('enrolment/refusal-changes-nothing: a removed box returns to the list, and 
       .filter((path) => /^\.former-.*\/sales$/.test(path))
       .map((path) => readFileSync(join(volumes, path), 'utf8'));
   for (const [removed, name, former] of [
-    ['node remove spare', 'celle', 1],
-    ['site remove celle --accept-loss', 'dachau', 2],
-    ['site revoke dachau', 'essen', 3],
+    ['node remove spare', 'celle', 2],
+    ['site remove celle --accept-loss', 'dachau', 3],
+    ['site revoke dachau', 'essen', 4],
   ] as const) {
     const before = listTills();
     await tendril(removed);
