@@ -8,9 +8,6 @@ import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { SCREEN_OPTIONS, screenHandshake } from '../../io/certificate-screen.ts';
 
-/** One TLS record. Since Node 22, each of a thousand slow downloads would queue four. */
-const BUFFER_OPTIONS = { highWaterMark: 16 * 1024 };
-
 /** The internals of Node that its own server uses. They are the same from Node 20 to 24. */
 interface InternalSocket extends TLSSocket {
   readonly _handle: { verifyError(): NodeJS.ErrnoException | null };
@@ -41,7 +38,6 @@ export function createServerContext(pems: { cert: string; key: string; ca?: stri
 export function acceptTls(stream: Duplex, init: HandshakeInit): void {
   // Node accepts any stream, although its types say otherwise.
   const socket = new TLSSocket(stream as Socket, {
-    ...BUFFER_OPTIONS,
     ALPNProtocols: ['http/1.1'],
     isServer: true,
     rejectUnauthorized: false,
