@@ -16,7 +16,7 @@ export const PROTOCOL_VERSION = 2;
 export const FIRST_PROTOCOL_VERSION = 1;
 
 /** A replica of an earlier version has another data format, so it cannot share a log. */
-const FIRST_GROUP_VERSION = 2;
+export const FIRST_GROUP_VERSION = 2;
 
 /** Whether replicas that announce these versions can form a group. */
 export function canShareLog(...versions: readonly (number | undefined)[]): boolean {

@@ -47,12 +47,15 @@ function countSessions({ log }: TendrilProcess): number {
   return log.filter(({ connected, msg }) => connected && msg === link).length;
 }
 
-/** Waits until the till is selling, and has been started `starts` times with this volume. */
+/**
+ * Waits until the till has sold for over a second, after which a power cut no longer counts as a
+ * crash during its start. It must have been started `starts` times with this volume.
+ */
 async function untilSelling({ directory, name }: TendrilProcess, starts: number): Promise<void> {
   const volume = existsSync(join(directory, 'log')) ? 'volumes/till.1/data' : 'volumes/till/data';
   const read = (file: string) => readFileSync(join(directory, volume, file), 'utf8');
   const before = await edge.until(`${name} has sales`, () => read('sales'), WAIT_MS);
-  await edge.until(`${name} sells`, () => read('sales') !== before, WAIT_MS);
+  await edge.until(`${name} sells`, () => read('sales').length > before.length + 7, WAIT_MS);
   expect(read('starts')).toHaveLength(starts);
 }
 

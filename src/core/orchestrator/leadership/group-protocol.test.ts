@@ -104,7 +104,7 @@ test('a cluster announces the lowest version of its replicas, and each change of
     site.step({ type: 'uplinkOpened', session });
     return site.saidToParent.findLast(({ type }) => type === 'hello');
   };
-  expect(hello('first')).toMatchObject({ protocol: 1 }); // b has not announced its version yet
+  expect(hello('first')).toMatchObject({ protocol: 2 }); // b has not announced its version yet
   for (const [ofReplica, protocol] of [
     [4, 3],
     [2, 2],
@@ -114,6 +114,14 @@ test('a cluster announces the lowest version of its replicas, and each change of
     expect(reconnects()).toBe(true);
     expect(hello(`s${protocol}`)).toMatchObject({ protocol });
   }
+});
+
+test('a site that gains a replica keeps its link and its protocol version', () => {
+  const site = new TestOrchestrator();
+  site.step({ type: 'uplinkOpened', session: 'first' });
+  addReplica(site);
+  const effects = site.core.step(site.nowMs + 500, { type: 'timePassed' });
+  expect(effects.map(({ type }) => type)).not.toContain('restartUplink');
 });
 
 test('upgrade/trial-writes-compatible: a replica on trial writes and announces only what its predecessor knows', () => {

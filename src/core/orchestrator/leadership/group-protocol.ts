@@ -6,7 +6,7 @@
  *  - upgrade/trial-writes-compatible: A replica on trial writes no entry that its predecessor
  *    cannot apply.
  */
-import { FIRST_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../model/protocol-version.ts';
+import { FIRST_GROUP_VERSION, PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { OrchestratorInit } from '../contract.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
@@ -53,7 +53,8 @@ export class GroupProtocol {
   #replicas() {
     const { init, state } = this.#components;
     const replicas = [{ name: init.replica?.name ?? init.name, protocol: this.own }];
-    for (const { id, name, protocol = FIRST_PROTOCOL_VERSION } of state.replicas.values())
+    // A replica that has yet to announce its version was only admitted if it can share the log.
+    for (const { id, name, protocol = FIRST_GROUP_VERSION } of state.replicas.values())
       if (id !== init.replica?.id) replicas.push({ name, protocol });
     return replicas;
   }
