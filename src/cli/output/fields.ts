@@ -2,6 +2,7 @@
 import type { Grid } from './columns.ts';
 import { printablePainted } from './painter.ts';
 import { formatTable, wrapLastColumn } from './table.ts';
+import { wrapText } from './wrap-text.ts';
 
 export type Field = readonly [name: string, value: string];
 
@@ -23,6 +24,11 @@ function indent(text: string): string {
 
 export function section(title: string, text: string): string {
   return `\n${title}:\n${indent(text)}`;
+}
+
+/** Formats sentences for a section. On a terminal, they wrap within `lineWidth`. */
+export function formatSectionLines(lines: readonly string[], lineWidth = Infinity): string {
+  return lines.map((one) => `${wrapText(one, lineWidth - SECTION_INDENT).join('\n')}\n`).join('');
 }
 
 /** Formats a table for a section. On a terminal, its last column wraps within `lineWidth`. */

@@ -4,13 +4,17 @@ import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { StatusPart } from '../../../cli/feature.ts';
-import { section } from '../../../cli/output/fields.ts';
+import type { CellContext } from '../../../cli/output/columns.ts';
+import { formatSectionLines, section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { heldNamesSchema } from '../core/schema.ts';
 import { listRisks, readBackupStatus } from './backup-status.ts';
 
-export async function readStatusPart({ transport }: ApiClient): Promise<StatusPart> {
+export async function readStatusPart(
+  { transport }: ApiClient,
+  { lineWidth }: Pick<CellContext, 'lineWidth'>,
+): Promise<StatusPart> {
   const [response, backup] = await Promise.all([
     unlessForbidden(transport.json('GET', '/v1/restore/held'), null),
     unlessForbidden(readBackupStatus(transport), null),
@@ -21,7 +25,8 @@ export async function readStatusPart({ transport }: ApiClient): Promise<StatusPa
   return {
     fields: { ...(held.length > 0 && { held }), ...(backup && { protection: backup.protection }) },
     text:
-      (risks.length > 0 ? section('Backups', printable(`${risks.join('\n')}\n`)) : '') +
-      (held.length > 0 ? section('Held after a restore', printable(review)) : ''),
+      (risks.length > 0
+        ? section('Backups', printable(formatSectionLines(risks, lineWidth)))
+        : '') + (held.length > 0 ? section('Held after a restore', printable(review)) : ''),
   };
 }
