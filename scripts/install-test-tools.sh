@@ -17,7 +17,7 @@ etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
 age:age
-restic:restic
+/usr/bin/restic:restic
 rsync:rsync
 curl:curl
 journalctl:systemd
