@@ -33,7 +33,7 @@ export default defineConfig({
     hookTimeout: 120_000,
     pool: 'forks',
     // Each long file has its own Vitest, which would otherwise transform the sources again.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // Many tests wait for processes and timeouts: on two cores, two more workers use that time.
     maxWorkers: 4,
     // `npm run coverage` sets this variable. The workers are already running when they get it, so

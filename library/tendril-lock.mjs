@@ -48,7 +48,7 @@ export class UpdateLock {
 
   /** Renews the lease, or keeps trying to get one, until `signal` aborts. */
   async #renew(path, first, signal) {
-    for (let lease = first; ; ) {
+    for (let lease = first; ;) {
       await sleep(lease ? lease.ttlMs / 3 : RETRY_MS, null, { signal }).catch(() => undefined);
       if (signal.aborted) return;
       lease = await this.#send('PUT', path).catch(() => undefined);

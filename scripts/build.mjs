@@ -147,7 +147,7 @@ async function compile({ plugins = [], ...options }) {
     write: false,
     metafile: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     mainFields: ['module', 'main'],
     minifySyntax: true,
     minifyWhitespace: true,
@@ -195,13 +195,11 @@ async function bundleTendril(program, constants) {
     plugins: [withoutNodeCommands],
   });
   const script = commands.outputFiles.find(({ path }) => path.endsWith('.js'));
-  const zstd = await bundleZstd();
   const node = await bundleProgram(
     program,
     {
       ...constants,
       TENDRIL_COMMANDS_SCRIPT: JSON.stringify(relative(dist, script.path)),
-      TENDRIL_ZSTD_LIBRARY: JSON.stringify('./zstd.cjs'),
     },
     [withoutClientCommands],
   );
@@ -214,23 +212,10 @@ async function bundleTendril(program, constants) {
   const cache = await buildCodeCache(script);
   return {
     ...node,
-    files: [...commands.outputFiles, cache, ...zstd.files, ...node.files, ...launcher.outputFiles],
+    files: [...commands.outputFiles, cache, ...node.files, ...launcher.outputFiles],
     inputs: [CODE_CACHE_PROGRAM, ...ownInputs(commands.metafile), ...ownInputs(launcher.metafile)],
-    packages: [commands, zstd].flatMap(({ metafile }) => bundledPackages(metafile)),
+    packages: bundledPackages(commands.metafile),
   };
-}
-
-/** The library for src/adapters/zstd/wasm-thread.ts, which reads zstd.wasm from its own folder. */
-async function bundleZstd() {
-  const folder = 'node_modules/@bokuweb/zstd-wasm/dist/common';
-  const { outputFiles, metafile } = await compile({
-    entryPoints: { 'chunks/zstd': `${folder}/index.node.js` },
-    outExtension: { '.js': '.cjs' },
-    format: 'cjs',
-    sourcemap: false,
-  });
-  const contents = readFileSync(join(root, folder, 'zstd.wasm'));
-  return { files: [...outputFiles, { path: join(dist, 'chunks/zstd.wasm'), contents }], metafile };
 }
 
 /** Returns the code cache of a script as another output file. */

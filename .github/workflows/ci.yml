@@ -20,15 +20,11 @@ jobs:
   fast:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run test:fast
@@ -40,7 +36,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: npm run docs -- build
       - uses: actions/upload-artifact@v6
         with:
@@ -73,7 +69,7 @@ jobs:
       matrix:
         script: ${{ fromJSON(needs.choose.outputs.scripts) }}
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # The tests start Docker in /tmp, and its storage cannot be on an overlay file system.
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
@@ -108,5 +104,5 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run sim -- all --minutes 60

@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 45
     environment: release
     # The container images take their C libraries from this system.
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v6
         with:

@@ -71,7 +71,7 @@ export class PutClient {
     this.#socket = socket;
     this.#nextStream = 1;
     socket.write(Buffer.concat([PREFACE, FIRST_FRAMES]));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       for (const each of reader.read(chunk)) this.#received(socket, each);
     });
     socket.on('error', () => undefined); // `close` follows

@@ -42,7 +42,7 @@ function serve(socket: Socket, handler: PutHandler): void {
   let prefaceBytesLeft = PREFACE.length;
   socket.on('error', () => undefined);
   socket.write(FIRST_FRAMES);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const skipped = Math.min(prefaceBytesLeft, chunk.length);
     prefaceBytesLeft -= skipped;
     for (const each of reader.read(chunk.subarray(skipped))) receive(socket, each, handler);

@@ -82,7 +82,7 @@ export class TimedSite {
   }
 
   pass(ms: number): void {
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       this.#nowMs += TICK_MS;
       for (const node of this.nodes.values())
         if (node.heartbeatAtMs <= this.#nowMs) this.#sendHeartbeat(node);

@@ -6,7 +6,7 @@ import { ARCHITECTURES } from './architectures.mjs';
 import { unpackOnce } from './downloads.mjs';
 
 /** A release with long-term support. Packages accept no older major version. */
-export const NODE_VERSION = '24.24.0';
+export const NODE_VERSION = '26.15.1';
 const RELEASES = process.env.NODEJS_ORG_MIRROR ?? 'https://nodejs.org/dist';
 
 /** What the official builds and Tendril's native modules expect of a system, besides the loader. */
@@ -26,7 +26,7 @@ export function downloadNode({ cpu }) {
   return inspectNode(folder);
 }
 
-/** Uses curl, because the fetch of Node 20 ignores proxies. */
+/** Uses curl, because fetch ignores proxies by default. */
 function downloadFile(name, folder) {
   const url = `${RELEASES}/v${NODE_VERSION}/${name}`;
   try {

@@ -29,7 +29,7 @@ async function pageAt(path: string): Promise<[string[], string | undefined]> {
 it('lists each item once while others come and go between the pages (paging/stable-cursor)', () => {
   const kept = Array.from({ length: 100 }, (_, at) => `n${(at * 37) % 100}`);
   const found: string[] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const names: string[] = [`a${found.length}`, ...kept, `n5-${found.length}`];
     const listing = { names, includes: () => true, viewOf: String };
     const page: ReturnType<typeof pageOf> = pageOf(listing, { after, limit: 7 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ServiceManifest, serviceSchema } from '../core/model/spec/service.ts';
 import { topologySpecSchema } from '../features/micro-clouds/core/topology.ts';
@@ -61,8 +61,8 @@ describe('a written service', () => {
     });
   });
 
-  it('is parsed into the same service', () => {
-    fc.assert(
+  it('is parsed into the same service', async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           cpu: fc.double({ min: 0, max: 1024, noNaN: true }),

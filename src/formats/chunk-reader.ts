@@ -36,7 +36,7 @@ export class ChunkReader {
   }
 
   async *pieces(bytes: number): AsyncGenerator<Uint8Array> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       if (!(await this.hasMore())) throw this.#incomplete();
       const piece = this.#rest.subarray(0, left);
       this.#rest = this.#rest.subarray(piece.length);

@@ -189,7 +189,7 @@ function parseExtension(type: string, content: Buffer): Partial<RawTarHeader> {
   if (type === 'L') return { path: textIn(content, 0, content.length) };
   if (type === 'K') return { target: textIn(content, 0, content.length) };
   const found = new Map<string, string>();
-  for (let at = 0; type === 'x' && at < content.length; ) {
+  for (let at = 0; type === 'x' && at < content.length;) {
     const length = Number.parseInt(content.toString('latin1', at, at + 20), 10);
     const record = length > 0 ? content.toString('latin1', at, at + length) : '';
     const [, key, value = ''] = /^\d+ ([^=]+)=(.*)\n$/s.exec(record) ?? [];

@@ -40,7 +40,7 @@ export function dialThroughProxy(
       method.apply(tcp, values);
       return socket;
     };
-  socket.setKeepAlive = alsoOnTcp(tcp.setKeepAlive);
+  socket.setKeepAlive = alsoOnTcp(tcp.setKeepAlive as (...values: unknown[]) => unknown);
   socket.ref = alsoOnTcp(tcp.ref);
   socket.unref = alsoOnTcp(tcp.unref);
   return socket;

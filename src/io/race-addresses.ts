@@ -4,7 +4,7 @@
  * with a long round trip if the last address is unreachable (nodejs/node#54359).
  *
  * The winner's connection moves into the caller's socket. This relies on internals of Node, which
- * are the same from Node 20 to 24.
+ * are those of Node 26.
  */
 import { type LookupAddress, lookup } from 'node:dns';
 import { connect, type LookupFunction, Socket, type TcpNetConnectOpts } from 'node:net';

@@ -35,7 +35,7 @@ export async function removeFolder(folder: string): Promise<void> {
 export async function emptyFolder(folder: string): Promise<void> {
   await forEachEntry(`${folder}/`, async (path) => {
     if (await removeFile(path)) return;
-    for (let next: Buffer | string | null = path; next !== null; )
+    for (let next: Buffer | string | null = path; next !== null;)
       next = await removeSubfolder(next, folder);
   });
 }
@@ -71,7 +71,7 @@ async function removeSubfolder(path: Buffer | string, top: string): Promise<stri
  */
 async function forEachEntry(folder: string, take: (path: Buffer) => Promise<void>): Promise<void> {
   const start = Buffer.from(folder);
-  for (let isEmpty = false; !isEmpty; ) {
+  for (let isEmpty = false; !isEmpty;) {
     isEmpty = true;
     for await (const { name } of await opendir(folder, { encoding: ENCODING })) {
       isEmpty = false;

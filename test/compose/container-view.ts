@@ -166,7 +166,7 @@ export function latestRunOf(log: string): string[] {
 /** Without a terminal, each chunk of the log has an 8-byte header that ends with its length. */
 function demultiplex(log: Buffer): string {
   const chunks: Buffer[] = [];
-  for (let at = 0; at < log.length; ) {
+  for (let at = 0; at < log.length;) {
     const end = at + 8 + log.readUInt32BE(at + 4);
     chunks.push(log.subarray(at + 8, end));
     at = end;

@@ -142,7 +142,7 @@ export function describePeerLink(
     };
     /** Messages on a connection that is replaced by another one may be lost. */
     const say = async (from: Member, to: Member, text: string): Promise<void> => {
-      for (let isHeard = false; !isHeard; ) {
+      for (let isHeard = false; !isHeard;) {
         const times = from.of(to.id).filter((word) => word === 'connected').length;
         from.send(to.id, text);
         const heard = to.received(text).then(() => true);

@@ -1,9 +1,8 @@
-/** Layers from the `zstd` program, read by Node's decoder and by the fallback for an older Node. */
+/** Layers from the `zstd` program. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
-import zlib from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { decompress } from '../../src/features/images/formats/layer.ts';
 
 const PARTS = [
@@ -25,26 +24,19 @@ function read(layer: Buffer, chunkBytes = layer.length): Promise<Buffer> {
   return buffer(decompress(chunks, 'the layer'));
 }
 
-describe.each(['this Node', 'a Node without zstd'])('on %s', (node) => {
-  const NAME = 'createZstdDecompress';
-  const original = Object.getOwnPropertyDescriptor(zlib, NAME);
-  beforeAll(() => void (node === 'this Node' || Reflect.deleteProperty(zlib, NAME)));
-  afterAll(() => void (original && Object.defineProperty(zlib, NAME, original)));
+test('all frames are read, and skippable ones are ignored wherever they are', async () => {
+  const streamed = PARTS.map((part) => frameOf(part));
+  const sized = PARTS.map((part) => frameOf(part, '--no-check', `--stream-size=${part.length}`));
+  const chunked = [SKIPPABLE, ...sized.flatMap((frame) => [frame, SKIPPABLE])];
+  for (const layer of [Buffer.concat(streamed), Buffer.concat(chunked)])
+    for (const chunkBytes of [layer.length, 61])
+      expect((await read(layer, chunkBytes)).equals(Buffer.concat(PARTS))).toBe(true);
+});
 
-  test('all frames are read, and skippable ones are ignored wherever they are', async () => {
-    const streamed = PARTS.map((part) => frameOf(part));
-    const sized = PARTS.map((part) => frameOf(part, '--no-check', `--stream-size=${part.length}`));
-    const chunked = [SKIPPABLE, ...sized.flatMap((frame) => [frame, SKIPPABLE])];
-    for (const layer of [Buffer.concat(streamed), Buffer.concat(chunked)])
-      for (const chunkBytes of [layer.length, 61])
-        expect((await read(layer, chunkBytes)).equals(Buffer.concat(PARTS))).toBe(true);
-  });
-
-  test('a truncated or altered layer is refused', async () => {
-    const frame = frameOf(randomBytes(1_000));
-    for (const rest of [frame.subarray(0, -1), Buffer.from(frame).fill(0, 50, 60), Buffer.alloc(9)])
-      await expect(read(Buffer.concat([frame, rest]))).rejects.toMatchObject({
-        code: 'image_invalid',
-      });
-  });
+test('a truncated or altered layer is refused', async () => {
+  const frame = frameOf(randomBytes(1_000));
+  for (const rest of [frame.subarray(0, -1), Buffer.from(frame).fill(0, 50, 60), Buffer.alloc(9)])
+    await expect(read(Buffer.concat([frame, rest]))).rejects.toMatchObject({
+      code: 'image_invalid',
+    });
 });

@@ -1,11 +1,10 @@
-/** The zstd adapter against the `zstd` program, and its two implementations against each other. */
+/** The zstd adapter against the `zstd` program. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { runInThread } from '../../src/adapters/zstd/wasm-thread.ts';
 import { compress, decompress } from '../../src/adapters/zstd/zstd.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'tendril-zstd-'));
@@ -13,7 +12,7 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 const NONE = Buffer.alloc(0);
 
 test.each([100, 5_000, 500_000])(
-  'all read the patches of each other for %i bytes',
+  'both read the patches of each other for %i bytes',
   async (bytes) => {
     const dictionary = randomBytes(2 * bytes);
     const input = Buffer.concat([Buffer.from('new'), dictionary.subarray(0, bytes)]);
@@ -25,17 +24,12 @@ test.each([100, 5_000, 500_000])(
         input: stdin,
         maxBuffer: 2 * bytes,
       });
-    for (const patch of [
-      zstd('new'),
-      await compress(input, dictionary, 12),
-      await runInThread({ input, dictionary, level: 12 }),
-    ]) {
+    for (const patch of [zstd('new'), await compress(input, dictionary, 12)]) {
       expect(patch.length).toBeLessThan(50 + bytes / 1_000);
       expect(input.equals(zstd('-d', patch))).toBe(true);
       expect(input.equals(await decompress(Buffer.from(patch), dictionary, input.length))).toBe(
         true,
       );
-      expect(input.equals(await runInThread({ input: patch, dictionary }))).toBe(true);
     }
   },
 );

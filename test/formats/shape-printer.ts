@@ -1,5 +1,5 @@
 /** Prints TypeScript types as the JSON that they describe, with one line for each field. */
-import { type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync';
+import { type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { must } from '../../src/core/base/assert.ts';
 
 /** The fields that tell the members of a union apart. */

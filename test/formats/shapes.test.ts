@@ -4,7 +4,7 @@
  * Read README.md in this folder before you update a golden file.
  */
 import { join } from 'node:path';
-import { API, type Checker, SignatureKind, type Type } from 'typescript/unstable/sync';
+import { API, type Checker, SignatureKind, type Type } from 'typescript/sync';
 import { expect, onTestFinished, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { isForTests, root, type SourceFile, sourceFiles } from '../tidy/source-files.ts';
@@ -48,7 +48,7 @@ test('the fields of stored and transmitted JSON are unchanged', { timeout: 600_0
   const api = new API({ cwd: root });
   onTestFinished(() => api.close());
   const config = join(root, 'tsconfig.json');
-  const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+  const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
   const { checker } = must(project, 'the project');
   const formats = sourceFiles()
     .filter((file) => file.path.startsWith('src/') && !isForTests(file))

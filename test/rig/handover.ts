@@ -31,12 +31,7 @@ http.server.ThreadingHTTPServer(('', int(os.environ['PORT'])), Handler).serve_fo
 `;
 
 export type ClientKind =
-  | 'library'
-  | 'keep-alive'
-  | 'http2'
-  | 'websocket'
-  | 'chromium'
-  | 'chromium-library';
+  'library' | 'keep-alive' | 'http2' | 'websocket' | 'chromium' | 'chromium-library';
 
 export interface HandoverOptions {
   /**

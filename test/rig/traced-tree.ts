@@ -57,7 +57,7 @@ export class TracedTree {
       const spans = this.collector.spans.filter(({ traceId }) => traceId === trace);
       const atShop = spans.filter(({ resource }) => resource['tendril.site'] === 'eu/shop');
       const path = [];
-      for (let span = atShop.find((one) => name.test(one.name ?? '')); span; ) {
+      for (let span = atShop.find((one) => name.test(one.name ?? '')); span;) {
         const { parentSpanId, resource } = span;
         path.unshift(`${resource['tendril.site'] ?? 'root'}: ${span.name}`);
         if (parentSpanId === '') return path;

@@ -67,7 +67,7 @@ export async function loadBroken<T>(entry: string, ...faults: readonly SourceFau
     write: false,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'silent',
     plugins: [
       {

@@ -2,7 +2,7 @@
  * The check for linearizability, with histories that were written by hand, with random histories of
  * a real register, and against a search that tries every order.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
 import { checkHistory, type HistoryOperation, type Model } from '../../src/sim/linearizability.ts';
@@ -243,8 +243,8 @@ const shape = (operations: number, lost: number, clients = 6) =>
   });
 
 describe('a random history', () => {
-  it('of a real register is linearizable', () => {
-    fc.assert(
+  it('of a real register is linearizable', async () => {
+    await fc.assert(
       fc.property(shape(120, 0.05), (made) => {
         expect(checkHistory(randomHistory(made), registerModel).verdict).toBe('linearizable');
       }),
@@ -252,10 +252,10 @@ describe('a random history', () => {
     );
   });
 
-  it('gets the same verdict from a search that tries every order', () => {
+  it('gets the same verdict from a search that tries every order', async () => {
     const found = { linearizable: 0, 'not linearizable': 0, undecided: 0 };
     const value = fc.integer({ min: 0, max: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(shape(6, 0.3, 4), fc.nat(), value, fc.boolean(), (made, at, wrong, isWrong) => {
         const history = randomHistory(made).map((operation, index, { length }) =>
           isWrong && index === at % length ? withWrongAnswer(operation, wrong) : operation,

@@ -81,7 +81,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/tls': adapter('@peculiar/x509', 'reflect-metadata'),
   'adapters/udp': adapter(),
   'adapters/user-positions': adapter('mmdb-lib'),
-  'adapters/versions': adapter('koffi'),
+  'adapters/versions': adapter(),
   'adapters/zstd': adapter(),
   drivers: {
     modules: ['core', 'ports', 'async', 'io', 'node'],

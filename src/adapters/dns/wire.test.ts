@@ -1,6 +1,6 @@
 /** Queries are unauthenticated: whatever they send, reading it neither fails nor takes long. */
 import { decode, encode, type Packet, RECURSION_DESIRED } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { emptyResponse } from './records.ts';
 import { type DnsResponse, RCODES, readQuery, truncatedResponse, writeResponse } from './wire.ts';
@@ -67,7 +67,7 @@ describe('a malformed packet', () => {
     expect(codeFor(bytes)).toBe(code);
   });
 
-  test('never harms', () => {
+  test('never harms', async () => {
     const valid = [query(), withSubnet(0, 1, 24, 0, 203, 0, 113)];
     const anything = fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes));
     const damaged = fc
@@ -78,7 +78,7 @@ describe('a malformed packet', () => {
       .map(([packet, changes]) =>
         changes.reduce((bytes, [at, value]) => changed(bytes, at % bytes.length, value), packet),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(anything, damaged), (bytes) => {
         const read = readQuery(bytes);
         if (read.ok) {

@@ -57,7 +57,7 @@ export class MountResolver {
   /** Yields each mount with each possible destination. Rejects if a lookup fails or never ends. */
   async *resolve(mounts: readonly PlannedMount[]): AsyncGenerator<[PlannedMount, string]> {
     // A mount brings links of its own, which can lead the other mounts to new destinations.
-    for (let hasGrown = true; hasGrown; ) {
+    for (let hasGrown = true; hasGrown;) {
       hasGrown = false;
       for (const mount of mounts) {
         const found = new Set<string>();

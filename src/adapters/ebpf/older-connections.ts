@@ -33,7 +33,7 @@ export function listConnections(socket: DiagnosisSocket, port: number): readonly
   const buffer = Buffer.allocUnsafe(RECEIVE_BYTES);
   for (;;) {
     const received = receiveMessage(socket, buffer);
-    for (let at = 0; at + HEADER_BYTES <= received.length; ) {
+    for (let at = 0; at + HEADER_BYTES <= received.length;) {
       const length = received.readUInt32LE(at);
       const type = received.readUInt16LE(at + 4);
       if (type === NLMSG_DONE) return found;
@@ -58,7 +58,7 @@ function requestFor(port: number): Buffer {
 function connectionIn(message: Buffer): OpenConnection {
   let roundTripUs = 0;
   let bytesAcknowledged = 0;
-  for (let at = CONNECTION_BYTES; at + 4 <= message.length; ) {
+  for (let at = CONNECTION_BYTES; at + 4 <= message.length;) {
     const length = message.readUInt16LE(at);
     if (message.readUInt16LE(at + 2) === INET_DIAG_INFO) {
       // Offsets in `struct tcp_info`, after the four bytes of the attribute's head.

@@ -129,7 +129,7 @@ export class LeaderLease {
 
   async #renew(): Promise<void> {
     const everyMs = (limits.etcdLeaseSeconds * 1_000) / 3;
-    for (let failures = 0; !this.over.aborted; ) {
+    for (let failures = 0; !this.over.aborted;) {
       await sleep(this.#clock, failures === 0 ? everyMs : retryDelayMs(failures), this.over);
       if (this.over.aborted) return;
       const sentMs = this.#clock.elapsedMs();

@@ -1,5 +1,5 @@
 /** Tests that records return all entries, and that damage is detected. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Proposal } from '../../core/log/proposal-queue.ts';
@@ -30,8 +30,8 @@ const sizes = fc.array(fc.oneof({ arbitrary: SMALL, weight: 9 }, { arbitrary: LA
 });
 
 describe('records of the log in etcd', () => {
-  it('contain every entry, within the limits of a record and a transaction', () => {
-    fc.assert(
+  it('contain every entry, within the limits of a record and a transaction', async () => {
+    await fc.assert(
       fc.property(sizes, (all) => {
         const proposals = proposalsOf(all);
         const appends = packAppends(proposals, start);
@@ -54,8 +54,8 @@ describe('records of the log in etcd', () => {
     );
   });
 
-  it('know the first record after any index, whether they were read or appended', () => {
-    fc.assert(
+  it('know the first record after any index, whether they were read or appended', async () => {
+    await fc.assert(
       fc.property(sizes, fc.nat(), (all, pick) => {
         const appends = packAppends(proposalsOf(all), start);
         const records = recordsOf(appends);
@@ -120,9 +120,9 @@ describe('records of the log in etcd', () => {
     expect(termOf(1, Buffer.of(1, 2, 3))).toBeNull();
   });
 
-  it('are reported as damaged when any bit has changed', () => {
+  it('are reported as damaged when any bit has changed', async () => {
     const [record = Buffer.of()] = recordsOf(packAppends(proposalsOf([40, 2]), start));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(record.length * 8 - 1), (bit) => {
         const spoilt = Buffer.from(record);
         spoilt[bit >> 3] = (spoilt[bit >> 3] ?? 0) ^ (1 << (bit & 7));

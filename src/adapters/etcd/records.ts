@@ -266,7 +266,7 @@ export function termOf(number: number, value: Buffer): number | null {
 
 function readEntries(number: number, firstIndex: number, content: Buffer): readonly LogEntry[] {
   const entries: LogEntry[] = [];
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     if (at + LENGTH_BYTES > content.length)
       throw damaged(number, 'is truncated inside a length field');
     const end = at + LENGTH_BYTES + content.readUInt32BE(at);

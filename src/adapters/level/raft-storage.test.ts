@@ -6,7 +6,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Hooks, LogRecorder } from '../../../test/conformance/log-recorder.ts';
 import { buildProgram, runProgram } from '../../../test/rig/child-program.ts';
@@ -433,9 +433,7 @@ describe('opening', () => {
 });
 
 type Step =
-  | { kind: 'propose'; sizes: number[] }
-  | { kind: 'compact'; back: number }
-  | { kind: 'restart' };
+  { kind: 'propose'; sizes: number[] } | { kind: 'compact'; back: number } | { kind: 'restart' };
 
 describe('any sequence of requests', () => {
   it.each<[string, (disk: MemoryDisk) => Log, Seen]>([

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { VirtualClock } from './clock.ts';
 
-it('fires timers in the order of their times, then of their start, and no cancelled timers', () => {
-  fc.assert(
+it('fires timers in the order of their times, then of their start, and no cancelled timers', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ delayMs: fc.nat(50), cancelled: fc.boolean() })), (timers) => {
       const clock = new VirtualClock(1_000);
       const fired: { at: number; delayMs: number }[] = [];

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import mqttPacket from 'mqtt-packet';
+import mqttPacket, { type Packet } from 'mqtt-packet';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { desired, hello, report } from '../../../test/conformance/uplink.ts';
@@ -358,7 +358,7 @@ it('handles a few packets in each turn, and all of them in the end (broker/paced
 it('keeps reading from a child whose link is full (broker/paced-input)', async () => {
   const webSocket = new WebSocket(`wss://localhost:${port.number}/mqtt`, tlsOf(n1));
   closers.push(() => webSocket.terminate());
-  const send = (...packets: mqttPacket.Packet[]) =>
+  const send = (...packets: Packet[]) =>
     webSocket.send(Buffer.concat(packets.map((packet) => mqttPacket.generate(packet))));
   await once(
     webSocket.on('error', () => undefined),

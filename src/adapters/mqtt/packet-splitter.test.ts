@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import mqttPacket from 'mqtt-packet';
 import { expect, it } from 'vitest';
 import { PacketSplitter } from './packet-splitter.ts';
@@ -19,8 +19,8 @@ const packets = fc.array(
   ),
 );
 
-it('returns whole packets from chunks of any size', () => {
-  fc.assert(
+it('returns whole packets from chunks of any size', async () => {
+  await fc.assert(
     fc.property(packets, fc.array(fc.nat(50)), (sent, cuts) => {
       const [splitter, bytes] = [new PacketSplitter(400), Buffer.concat(sent)];
       const received: Buffer[] = [];

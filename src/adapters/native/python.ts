@@ -29,8 +29,7 @@ export async function detectPython(): Promise<Detection> {
 }
 
 type Python =
-  | { readonly executable: string; readonly version: string }
-  | { readonly missing: string };
+  { readonly executable: string; readonly version: string } | { readonly missing: string };
 
 export class PythonLauncher implements Launcher {
   readonly name = 'python';

@@ -77,7 +77,7 @@ export class HealthWatch {
     const { signal } = this.#closing;
     const startEndsMs = clock.elapsedMs() + plan.startPeriodMs;
     const isStarting = () => this.health.status === 'starting' && clock.elapsedMs() < startEndsMs;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       await sleep(clock, isStarting() ? plan.startIntervalMs : plan.intervalMs, signal);
       if (signal.aborted) return;
       const isExcused = isStarting();

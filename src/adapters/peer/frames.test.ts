@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import { encodeMembership, type Membership } from '../../core/raft/membership.ts';
@@ -156,8 +156,8 @@ const entry = (change: Partial<RaftEntry> = {}): RaftEntry => ({
 });
 
 describe('frames', () => {
-  it('carry any message unchanged', () => {
-    fc.assert(
+  it('carry any message unchanged', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(decodeFrame(encodeFrame(sent))).toEqual(sent);
       }),
@@ -165,8 +165,8 @@ describe('frames', () => {
     );
   });
 
-  it('frames/decode-never-throws: random bytes never throw', () => {
-    fc.assert(
+  it('frames/decode-never-throws: random bytes never throw', async () => {
+    await fc.assert(
       fc.property(fc.nat(9), fc.uint8Array({ maxLength: 200 }), (type, rest) => {
         decodeFrame(Uint8Array.of(type, ...rest));
       }),
@@ -174,8 +174,8 @@ describe('frames', () => {
     );
   });
 
-  it('frames/decode-never-throws: shortened and extended frames are refused', () => {
-    fc.assert(
+  it('frames/decode-never-throws: shortened and extended frames are refused', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(255), (sent, more) => {
         const frame = encodeFrame(sent);
         for (let length = 0; length < frame.length; length += Math.ceil(frame.length / 100))
@@ -186,8 +186,8 @@ describe('frames', () => {
     );
   });
 
-  it('frames/decode-never-throws: a frame with flipped bits is refused, or is another valid message', () => {
-    fc.assert(
+  it('frames/decode-never-throws: a frame with flipped bits is refused, or is another valid message', async () => {
+    await fc.assert(
       fc.property(
         message,
         fc.array(fc.tuple(fc.nat(), fc.nat(7)), { minLength: 1, maxLength: 4 }),

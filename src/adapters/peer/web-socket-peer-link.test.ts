@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { Certificates } from '../../../test/rig/certificates.ts';
@@ -20,8 +20,8 @@ describe('ranks of connections', () => {
     dialler: fc.constantFrom('r1', 'r2'),
   });
 
-  it('peer-dial/keep-same-connection: both ends keep the same connection, in whatever order they learn of them', () => {
-    fc.assert(
+  it('peer-dial/keep-same-connection: both ends keep the same connection, in whatever order they learn of them', async () => {
+    await fc.assert(
       fc.property(fc.array(rank, { minLength: 1, maxLength: 6 }), (dials) => {
         const last = (seen: typeof dials) =>
           seen.reduce((kept, next) => (outranks(next, kept) ? next : kept));

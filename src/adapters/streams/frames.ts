@@ -71,7 +71,7 @@ export class TunnelReader {
 
   /** Returns false if the bytes are not frames. The reader must not be used after that. */
   read(bytes: Buffer): boolean {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const piece = bytes.subarray(at, at + this.#missingBytes);
       at += piece.length;
       this.#missingBytes -= piece.length;

@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { SCREEN_OPTIONS, screenHandshake } from '../../io/certificate-screen.ts';
 
-/** The internals of Node that its own server uses. They are the same from Node 20 to 24. */
+/** The internals of Node that its own server uses. They are those of Node 26. */
 interface InternalSocket extends TLSSocket {
   readonly _handle: { verifyError(): NodeJS.ErrnoException | null };
   _releaseControl(): void;

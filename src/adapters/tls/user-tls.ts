@@ -28,7 +28,7 @@ export async function acceptUser(
   contexts.set(identity, secureContext);
   // Wrap the connection, or Node would read from the socket directly and miss the bytes that were
   // already read here.
-  const rest = Duplex.from({ readable: connection, writable: connection });
+  const rest = Duplex.from({ readable: connection, writable: connection } as never);
   const user = new TLSSocket(rest as never, { isServer: true, secureContext });
   await new Promise<void>((resolve, reject) => {
     const fail = (problem: string): void => {

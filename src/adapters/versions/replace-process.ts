@@ -1,15 +1,11 @@
-/** Replaces the current process using execve(2), which Node 20 does not expose. */
+/** Replaces the current process using execve(2). */
 import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
-import { getSystemErrorName, promisify } from 'node:util';
-import koffi from 'koffi';
+import { promisify } from 'node:util';
+import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeBuild } from './version-folders.ts';
 
-const libc = koffi.load(null);
-const execve = libc.func('int execve(const char *, const char **, const char **)');
-const fcntl = libc.func('int fcntl(int, int, ...)');
-const F_SETFD = 2;
 const PROBE_TIMEOUT_MS = 60_000;
 
 /**
@@ -50,11 +46,6 @@ export async function checkNodeStarts({ executable, version }: NodeBuild): Promi
  * container engine and a shell notice nothing.
  */
 export function replaceProcess(env: NodeJS.ProcessEnv, executable = process.execPath): never {
-  // Clear the close-on-exec flag that Node sets on the standard streams, so that the new program
-  // inherits them.
-  for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 'int', 0);
   const words = [executable, ...process.execArgv, ...process.argv.slice(1)];
-  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-  execve(executable, [...words, null], [...variables, null]);
-  throw new Error(`${executable} cannot be started: ${getSystemErrorName(-koffi.errno())}`);
+  return must(process.execve, 'execve')(executable, words, env);
 }

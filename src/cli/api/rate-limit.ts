@@ -28,7 +28,7 @@ export class RateLimitWaiter {
 
   async send<T>(request: () => Promise<T>): Promise<T> {
     const { retryMs = WAIT_MAX_MS, waiting } = this.#patience;
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       try {
         return await request();
       } catch (error) {

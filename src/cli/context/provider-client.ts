@@ -117,7 +117,7 @@ async function pollForTokens(
 ) {
   const endMs = performance.now() + lifeS * 1000;
   let intervalMs = intervalS === undefined ? POLL_MS : Math.max(intervalS, 1) * 1000;
-  for (let hasFailed = false; ; ) {
+  for (let hasFailed = false; ;) {
     const pauseMs = Math.min(hasFailed ? 2 * intervalMs : intervalMs, POLL_MAX_MS);
     await delay(pauseMs, undefined, { signal: shell.interrupted });
     try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Addresses } from './addresses.ts';
 import { limits } from './limits/limits.ts';
@@ -53,9 +53,9 @@ describe('the next address', () => {
     expect(addresses.all).not.toContain('https://a:1');
   });
 
-  it('is each address once in a round, in random order (failover/try-each-once)', () => {
+  it('is each address once in a round, in random order (failover/try-each-once)', async () => {
     const orders = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(seeds, (random) => {
         const addresses = of(three, random);
         const { tried } = round(addresses);

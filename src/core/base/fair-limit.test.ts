@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FairLimit, machineOf } from './fair-limit.ts';
 
@@ -8,8 +8,8 @@ const connection = fc.record({
   port: fc.integer({ min: 1, max: 4 }),
 });
 
-it('never exceeds its limit, and always accepts the newest connection', () => {
-  fc.assert(
+it('never exceeds its limit, and always accepts the newest connection', async () => {
+  await fc.assert(
     fc.property(fc.array(connection), (steps) => {
       const limit = new FairLimit(5, 3, 0);
       const open = new Set<string>();

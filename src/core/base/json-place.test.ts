@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { findJsonFault } from './json-place.ts';
 
@@ -28,7 +28,7 @@ describe('findJsonFault', () => {
     expect(findJsonFault(text)).toMatchObject({ line, column });
   });
 
-  test('finds an error exactly if JSON.parse does', () => {
+  test('finds an error exactly if JSON.parse does', async () => {
     const damaged = fc
       .tuple(
         fc.jsonValue(),
@@ -56,7 +56,7 @@ describe('findJsonFault', () => {
         const cut = at % (text.length + 1);
         return text.slice(0, cut) + piece + text.slice(cut + (at % 2));
       });
-    fc.assert(
+    await fc.assert(
       fc.property(damaged, (text) => (findJsonFault(text) === null) === parses(text)),
       { numRuns: 2_000 },
     );

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { convertLazily, jsonTexts } from './json-texts.ts';
 
-it('yields the text of JSON.stringify', () => {
+it('yields the text of JSON.stringify', async () => {
   const values = fc.anything({ withDate: true, withMap: true, withSparseArray: false });
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => {
       expect([...jsonTexts({ value })].join('')).toBe(JSON.stringify({ value }));
     }),

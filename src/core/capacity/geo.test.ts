@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Circle,
@@ -62,8 +62,8 @@ describe('distances', () => {
     expect(distanceKm(b, a)).toBeCloseTo(distanceKm(a, b), 9);
   });
 
-  it('are a metric, with the difference of latitudes as a lower bound', () => {
-    fc.assert(
+  it('are a metric, with the difference of latitudes as a lower bound', async () => {
+    await fc.assert(
       fc.property(point, point, point, (a, b, c) => {
         expect(distanceKm(a, a)).toBe(0);
         expect(distanceKm(a, c)).toBeLessThanOrEqual(distanceKm(a, b) + distanceKm(b, c) + 1e-3);
@@ -74,8 +74,8 @@ describe('distances', () => {
 });
 
 describe('cells and circles', () => {
-  it('nests cells: points in one cell share all larger cells', () => {
-    fc.assert(
+  it('nests cells: points in one cell share all larger cells', async () => {
+    await fc.assert(
       fc.property(point, point, fc.integer({ min: 1, max: 16 }), (a, b, bits) => {
         if (cellOf(a, bits) === cellOf(b, bits))
           expect(cellOf(a, bits - 1)).toBe(cellOf(b, bits - 1));
@@ -83,8 +83,8 @@ describe('cells and circles', () => {
     );
   });
 
-  it('encloses all circles, with a centre in their cell', () => {
-    fc.assert(
+  it('encloses all circles, with a centre in their cell', async () => {
+    await fc.assert(
       fc.property(
         fc.array(circle, { minLength: 1, maxLength: 8 }),
         fc.integer({ min: 0, max: 4 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapacityGrid } from '../model/spec/self-organising.ts';
 import { capacityGridSchema } from '../model/spec/self-organising.ts';
@@ -41,7 +41,7 @@ describe('a capacity grid', () => {
     expect(mergeGrids([mergeGrids([]), grid])).toEqual(grid);
   });
 
-  it('is the same in any order and nesting, and conserves counts and sums', () => {
+  it('is the same in any order and nesting, and conserves counts and sums', async () => {
     const anySite = fc.record({
       latitude: fc.double({ min: -90, max: 90, noNaN: true }),
       longitude: fc.double({ min: -180, max: 180, noNaN: true }),
@@ -56,7 +56,7 @@ describe('a capacity grid', () => {
         }),
         { cpu: 0, instances: 0 },
       );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(anySite, { minLength: 1, maxLength: 30 }),
         fc.integer(),

@@ -93,7 +93,7 @@ function removeLabels(
 ): Member[] {
   const keys = keysByVariety(members, variety);
   let combined = [...members];
-  for (let count = 0; count < keys.length && combined.length > limit; ) {
+  for (let count = 0; count < keys.length && combined.length > limit;) {
     count = Math.min(keys.length, Math.max(1, count * 2));
     const removed = new Set(keys.slice(0, count));
     combined = change(combined, cellBits, (group) => makeLabelsUnclear(group, removed));

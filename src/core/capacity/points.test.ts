@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FreePoint, ResourceVector } from '../model/messages/summary.ts';
 import { limitPoints, mergePoints } from './points.ts';
@@ -44,8 +44,8 @@ describe('free-capacity histogram', () => {
     ]);
   });
 
-  it('stays within its limit, counts every node (capacity/points-keep-count), and never promises more (capacity/never-overstate)', () => {
-    fc.assert(
+  it('stays within its limit, counts every node (capacity/points-keep-count), and never promises more (capacity/never-overstate)', async () => {
+    await fc.assert(
       fc.property(fc.oneof(histogram, flat), limit, free, (points, limit, need) => {
         const limited = limitPoints(points, limit);
         expect(limited.length).toBeLessThanOrEqual(limit);
@@ -57,8 +57,8 @@ describe('free-capacity histogram', () => {
     );
   });
 
-  it('keeps the largest amount of each resource, and the largest node (capacity/exact-largest-nodes)', () => {
-    fc.assert(
+  it('keeps the largest amount of each resource, and the largest node (capacity/exact-largest-nodes)', async () => {
+    await fc.assert(
       fc.property(histogram, limit, (points, limit) => {
         const limited = limitPoints(points, limit);
         for (const resource of ['cpuMilli', 'memoryBytes', 'diskBytes'] as const) {
@@ -74,7 +74,7 @@ describe('free-capacity histogram', () => {
     );
   });
 
-  it('hides no fit if few points are not dominated (capacity/points-hide-no-fit)', () => {
+  it('hides no fit if few points are not dominated (capacity/points-hide-no-fit)', async () => {
     const nearlyFlat = histogram.map((points) =>
       // Memory grows with CPU for most nodes, so one or two points dominate all others.
       mergePoints([
@@ -84,7 +84,7 @@ describe('free-capacity histogram', () => {
         })),
       ]),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(nearlyFlat, free, (points, need) => {
         const wanted = { ...need, memoryBytes: need.memoryBytes % 130_000, diskBytes: 0 };
         expect(holding(limitPoints(points, 64), wanted) > 0).toBe(holding(points, wanted) > 0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { childReadingsSchema, type Reading } from '../model/messages/readings.ts';
@@ -17,8 +17,8 @@ const READING: Reading = {
   loadPercent: 250,
 };
 
-test('round capacities stay exact, and any amount stays within 0.2 %', () => {
-  fc.assert(
+test('round capacities stay exact, and any amount stays within 0.2 %', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 1e15 }), (amount) => {
       const history = new ReadingHistory();
       history.add({ ...READING, cpuMilli: amount, memoryBytes: amount }, 0, DAY_MS);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { busyFraction, freeFraction } from './load.ts';
 import { reserve } from './reserve.ts';
@@ -50,9 +50,9 @@ describe('reserve', () => {
     expect(reserve(mergeSummaries([]), need(100)).groups).toEqual([]);
   });
 
-  it('gives the same summary of a single node as the node itself', () => {
+  it('gives the same summary of a single node as the node itself', async () => {
     const amount = fc.integer({ min: 0, max: 5000 });
-    fc.assert(
+    await fc.assert(
       fc.property(amount, amount, (size, wanted) => {
         const before = node('a', size);
         const after = reserve(before, need(wanted));

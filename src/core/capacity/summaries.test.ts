@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { SUMMARY_MAX, type Summary, summarySchema, UNCLEAR } from '../model/messages/summary.ts';
@@ -155,8 +155,8 @@ describe('summaries', () => {
     ]);
   });
 
-  it('hide no node and promise no more than a node has, in any order and nesting', () => {
-    fc.assert(
+  it('hide no node and promise no more than a node has, in any order and nesting', async () => {
+    await fc.assert(
       fc.property(nodesOf(40), draws, vector, (nodes, draw, need) => {
         const merged = mergedInSomeTree(nodes, draw);
         summarySchema.parse(merged);
@@ -180,8 +180,8 @@ describe('summaries', () => {
     );
   });
 
-  it('stay within the limits for any number of different nodes, and hide none', () => {
-    fc.assert(
+  it('stay within the limits for any number of different nodes, and hide none', async () => {
+    await fc.assert(
       fc.property(nodesOf(400), draws, vector, (nodes, draw, need) => {
         const merged = mergedInSomeTree(nodes, draw);
         expect(merged.groups.length).toBeLessThanOrEqual(limits.summaryGroups);
@@ -314,8 +314,8 @@ describe('false values of a child', () => {
     namesComplete: fc.boolean(),
   });
 
-  it('still merge to a valid summary', () => {
-    fc.assert(
+  it('still merge to a valid summary', async () => {
+    await fc.assert(
       fc.property(fc.array(madeUp, { minLength: 1, maxLength: 5 }), (summaries) => {
         for (const summary of summaries)
           expect(summarySchema.safeParse(summary).error).toBeUndefined();

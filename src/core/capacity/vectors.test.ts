@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ResourceVector } from '../model/messages/summary.ts';
 import { serviceSpecSchema } from '../model/spec/service.ts';
@@ -30,8 +30,8 @@ describe('resource vectors', () => {
     expect(subtract(of(500, 10), of(600, 4))).toEqual(of(0, 6));
   });
 
-  it('are equal after a subtraction and an addition', () => {
-    fc.assert(
+  it('are equal after a subtraction and an addition', async () => {
+    await fc.assert(
       fc.property(vector, vector, (free, need) => {
         expect(add(free, ZERO)).toEqual(free);
         expect(dominates(free, need)).toBe(fits(need, free));

@@ -24,15 +24,7 @@ import type { Finding } from '../model/validation.ts';
  * write.
  */
 type Named =
-  | 'config'
-  | 'secret'
-  | 'artifact'
-  | 'service'
-  | 'task'
-  | 'queue'
-  | 'cluster'
-  | 'object'
-  | 'output';
+  'config' | 'secret' | 'artifact' | 'service' | 'task' | 'queue' | 'cluster' | 'object' | 'output';
 
 /** Keyed by the path of the field, in which `*` stands for each element of a list. */
 type ReferenceFields = Readonly<Record<string, Named>>;

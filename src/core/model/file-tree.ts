@@ -72,7 +72,7 @@ export function findLeavingLinks<Entry extends LinkEntry>(entries: readonly Entr
 function leaves(link: LinkTree): boolean {
   const pending: string[] = [];
   let [followed, parts] = [0, 0];
-  for (let at: LinkTree | undefined = link; at; ) {
+  for (let at: LinkTree | undefined = link; at;) {
     if (at.target) {
       if (++followed > LINKS_MAX) return false;
       parts += at.target.parts.length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { TokenId } from '../base/ids.ts';
 import { formatToken, parseToken } from './token.ts';
@@ -6,8 +6,8 @@ import { formatToken, parseToken } from './token.ts';
 const letters = (pattern: RegExp) => fc.stringMatching(pattern);
 
 describe('token', () => {
-  it('is the same after formatting and parsing, also with spaces around it', () => {
-    fc.assert(
+  it('is the same after formatting and parsing, also with spaces around it', async () => {
+    await fc.assert(
       fc.property(
         letters(/^[0-9a-f]{64}$/),
         letters(/^[a-z0-9]{4,32}$/),

@@ -122,7 +122,7 @@ describe('an orchestrator', () => {
     });
     const proposals = [...restarted.step(nowMs, { type: 'leadershipChanged', leadership: ALONE })];
     const pass = (ms: number) => {
-      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      for (const endMs = nowMs + ms; nowMs < endMs;) {
         nowMs += 500;
         proposals.push(...restarted.step(nowMs, { type: 'timePassed' }));
       }

@@ -1,5 +1,5 @@
 /** Properties of placing over random trees of two levels: the `scoring/` invariants. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { distanceKm } from '../capacity/geo.ts';
 import { mergeSummaries, type NodeCapacity, summaryOfNode } from '../capacity/summaries.ts';
@@ -151,8 +151,8 @@ function canHold(
 }
 
 describe('place', () => {
-  it('chooses whoever can, with exact summaries, and only refuses when nobody can (scoring/passes-filter)', () => {
-    fc.assert(
+  it('chooses whoever can, with exact summaries, and only refuses when nobody can (scoring/passes-filter)', async () => {
+    await fc.assert(
       fc.property(world, requirement, policy, (all, wanted, policy) => {
         const result = place(
           wanted,
@@ -177,8 +177,8 @@ describe('place', () => {
     );
   });
 
-  it('explains exactly whom it refuses, and never says impossible of what is possible', () => {
-    fc.assert(
+  it('explains exactly whom it refuses, and never says impossible of what is possible', async () => {
+    await fc.assert(
       fc.property(world, requirement, (all, wanted) => {
         const demand = demandOf(wanted);
         for (const { candidate } of all)
@@ -197,13 +197,13 @@ describe('place', () => {
     );
   });
 
-  it('prefers the certain to the possible (scoring/certain-fit-first), and heeds no order of candidates (scoring/order-independent)', () => {
-    fc.assert(
+  it('prefers the certain to the possible (scoring/certain-fit-first), and heeds no order of candidates (scoring/order-independent)', async () => {
+    await fc.assert(
       fc.property(
         world,
         requirement,
         policy,
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat()),
         (all, wanted, policy, draws) => {
           const blurred = all.map(({ candidate }, i): Candidate => {
             const groups = candidate.summary.groups.map((group) =>
@@ -228,8 +228,8 @@ describe('place', () => {
     );
   });
 
-  it('places more with more room, and with more candidates', () => {
-    fc.assert(
+  it('places more with more room, and with more candidates', async () => {
+    await fc.assert(
       fc.property(world, known, requirement, policy, (all, more, wanted, policy) => {
         const candidates = all.map(({ candidate }) => candidate);
         if (!place(wanted, candidates, policy).ok) return;
@@ -247,8 +247,8 @@ describe('place', () => {
 });
 
 describe('placeMany', () => {
-  it('chooses as one at a time would, and never more than fits (scoring/passes-filter, scoring/batch-equals-sequence)', () => {
-    fc.assert(
+  it('chooses as one at a time would, and never more than fits (scoring/passes-filter, scoring/batch-equals-sequence)', async () => {
+    await fc.assert(
       fc.property(
         world,
         requirement,
@@ -291,8 +291,8 @@ describe('a ranking', () => {
     excluded: fc.uniqueArray(fc.nat({ max: 7 }), { maxLength: 2 }),
   });
 
-  it('chooses and has seen what placing anew among all would, whatever has changed (ranking/same-choice, ranking/same-facts, ranking/each-candidate-once)', () => {
-    fc.assert(
+  it('chooses and has seen what placing anew among all would, whatever has changed (ranking/same-choice, ranking/same-facts, ranking/each-candidate-once)', async () => {
+    await fc.assert(
       fc.property(
         world,
         requirement,

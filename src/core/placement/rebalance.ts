@@ -111,7 +111,7 @@ class Rebalancer {
    * without a move.
    */
   *#search(): Asking<RebalancePlan['end']> {
-    for (let hasMoved = true; hasMoved; ) {
+    for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
       const open = this.#mostCrowdedLast(this.#stays());
       for (let stay = open.pop(); stay; stay = open.pop()) {

@@ -18,8 +18,7 @@ export type SwimInput =
   | { readonly type: 'timePassed' };
 
 export type SwimEffect =
-  | { readonly type: 'send'; readonly to: string; readonly message: SwimMessage }
-  | Verdict;
+  { readonly type: 'send'; readonly to: string; readonly message: SwimMessage } | Verdict;
 
 export type Verdict =
   /** The member was heard of for the first time, or has returned. */

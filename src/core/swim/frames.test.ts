@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { decodeSwimMessage, encodeSwimMessage } from './frames.ts';
@@ -48,8 +48,8 @@ function encode(one: SwimMessage): Uint8Array {
   return encodeSwimMessage(one, new Uint8Array(limits.datagramContentBytes));
 }
 
-it('decodes what it encodes, and every message fits into a datagram', () => {
-  fc.assert(
+it('decodes what it encodes, and every message fits into a datagram', async () => {
+  await fc.assert(
     fc.property(message, (one) => {
       const bytes = encode(one);
       expect(bytes.length).toBeLessThanOrEqual(limits.datagramContentBytes);
@@ -58,8 +58,8 @@ it('decodes what it encodes, and every message fits into a datagram', () => {
   );
 });
 
-it('ignores the fields of a later release', () => {
-  fc.assert(
+it('ignores the fields of a later release', async () => {
+  await fc.assert(
     fc.property(message, (one) => {
       const longer = new Uint8Array([...encode(one), 1, 2, 3]);
       expect(decodeSwimMessage(longer)).toEqual(one);
@@ -67,8 +67,8 @@ it('ignores the fields of a later release', () => {
   );
 });
 
-it('returns null for other bytes, and never throws', () => {
-  fc.assert(
+it('returns null for other bytes, and never throws', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const decoded = decodeSwimMessage(bytes);
       if (decoded) expect(decodeSwimMessage(encode(decoded))).toEqual(decoded);

@@ -82,7 +82,7 @@ describe('the child of an uplink', () => {
     expect(hello.tasks?.map(({ id }) => id)).toEqual(ids);
     session.desiredReceived(desired(0, 0));
     const sent = hello.tasks?.filter(({ outcome }) => outcome) ?? [];
-    for (let report = session.report(status({ features: { tasks } }), 0); report?.tasks; ) {
+    for (let report = session.report(status({ features: { tasks } }), 0); report?.tasks;) {
       expect(JSON.stringify(report).length).toBeLessThan(2 ** 20);
       sent.push(...report.tasks);
       report = session.report(status({ features: { tasks } }), 0);

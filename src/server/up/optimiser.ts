@@ -6,9 +6,7 @@ import { setFlagsFromString } from 'node:v8';
  * handle connections or tasks.
  */
 export function allowOptimiser(): void {
-  setFlagsFromString('--opt --sparkplug --no-optimize-for-size');
-  // Earlier long-term releases of Node leave Maglev off.
-  if (Number.parseInt(process.versions.node, 10) >= 24) setFlagsFromString('--maglev');
+  setFlagsFromString('--opt --maglev --sparkplug --no-optimize-for-size');
 }
 
 /**

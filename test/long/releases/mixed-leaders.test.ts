@@ -15,7 +15,7 @@ test('leaders take over from each other: the next protocol and this checkout', a
     const { site } = group;
     const writers = group.writers(2);
     // On a busy machine, another replica may have taken the lead.
-    for (let leader = await group.leader(); leader !== 'root'; ) {
+    for (let leader = await group.leader(); leader !== 'root';) {
       await site.node(leader).kill();
       const successor = await group.leader(leader);
       await site.node(leader).start();

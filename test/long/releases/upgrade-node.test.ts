@@ -8,7 +8,7 @@ import { buildPackage, changePackage } from '../../rig/packages.ts';
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
 
 /** The nodes of the tests already run on the Node of the packages. */
-const OTHER_NODE = '24.12.0';
+const OTHER_NODE = '26.13.0';
 const WAIT_MS = 120_000;
 let edge: Deployment;
 let withoutNode: string;

@@ -55,7 +55,7 @@ async function proposeUntil(
   isEnough: () => boolean,
   { log, seen }: { log: EtcdLog; seen: LogRecorder },
 ): Promise<void> {
-  for (let next = answers(seen); !isEnough(); ) {
+  for (let next = answers(seen); !isEnough();) {
     await seen.until(({ leads }) => leads || isEnough());
     for (const to = next + 5; next < to; next += 1) log.propose(next, bytes(`entry ${next}`));
     await seen.until((recorder) => answers(recorder) === next);

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import * as z from 'zod/mini';
 import { parseImageReference } from '../../../core/model/spec/image-name.ts';
@@ -73,9 +73,9 @@ function cut(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   return at.slice(1).map((end, index) => bytes.subarray(at[index], end));
 }
 
-test('merges the frames of both streams, in chunks of any size', () => {
+test('merges the frames of both streams, in chunks of any size', async () => {
   const payload = fc.uint8Array({ maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.constantFrom(1, 2), payload)),
       fc.array(fc.nat()),

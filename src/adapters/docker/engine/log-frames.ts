@@ -95,7 +95,7 @@ export async function* timedTerminalOutputOf(
   let stamp: string | null = '';
   for await (const chunk of chunks) {
     const output: Uint8Array[] = [];
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const found: number = chunk.indexOf(stamp === null ? NEWLINE : ' ', at);
       const end: number = found < 0 ? chunk.length : found + 1;
       if (stamp === null) output.push(chunk.subarray(at, end));

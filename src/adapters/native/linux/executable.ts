@@ -134,7 +134,7 @@ function walk(
   let at = '/';
   let stats = lstatSync(at);
   let isReached = true;
-  for (let links = 0; names.length > 0; ) {
+  for (let links = 0; names.length > 0;) {
     if (stats.isDirectory() && !isExecutableBy(stats, user)) isReached = false;
     const [name = '', ...rest] = names;
     const next = join(at, name);

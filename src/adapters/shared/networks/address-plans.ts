@@ -66,7 +66,7 @@ function freeIn({ Base, Size }: AddressPool, taken: readonly AddressSpan[]): str
   const { bits, end, start } = spanOf(Base);
   if (Size > bits) return undefined;
   const step = 1n << BigInt(bits - Size);
-  for (let at = start; at + step <= end; ) {
+  for (let at = start; at + step <= end;) {
     const holder = taken.find((one) => one.start < at + step && at < one.end);
     if (holder === undefined) return `${textOf(at, bits)}/${Size}`;
     at = ((holder.end + step - 1n) / step) * step;

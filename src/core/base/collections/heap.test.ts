@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Heap, type HeapItem } from './heap.ts';
 
@@ -8,7 +8,7 @@ interface Item extends HeapItem {
 
 const itemOf = (value: number): Item => ({ value, at: -1 });
 
-it('gives the best of what it holds, always, and all of it in order', () => {
+it('gives the best of what it holds, always, and all of it in order', async () => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ do: fc.constant('push' as const), value: fc.integer() }) },
     { weight: 2, arbitrary: fc.constant({ do: 'pop' as const }) },
@@ -22,7 +22,7 @@ it('gives the best of what it holds, always, and all of it in order', () => {
       }),
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer()), fc.array(step), (given, steps) => {
       const held = given.map(itemOf);
       const heap = new Heap([...held], (a, b) => a.value < b.value);

@@ -67,7 +67,7 @@ export class Heap<T extends HeapItem> {
   #addInOrder(list: T[], item: T | undefined): void {
     if (item === undefined) return;
     let low = 0;
-    for (let high = list.length; low < high; ) {
+    for (let high = list.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#before(list[middle] as T, item)) high = middle;
       else low = middle + 1;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LatestByOwner } from './latest-by-owner.ts';
 
@@ -16,8 +16,8 @@ it('keeps the items of the other owners when one owner pushes many', () => {
   ]);
 });
 
-it('keeps the latest items of each owner, and drops those of the owner with the most', () => {
-  fc.assert(
+it('keeps the latest items of each owner, and drops those of the owner with the most', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom('a', 'b', 'c', 'd')), (owners) => {
       const latest = new LatestByOwner<{ owner: string; at: number }>(6);
       let expected: { owner: string; at: number }[] = [];

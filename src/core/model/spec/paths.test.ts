@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkProgram, taskSpecSchema } from '../../../features/tasks/core/task.ts';
 import { hostAllowanceSchema } from '../host-allowance.ts';
@@ -113,9 +113,9 @@ test('paths/recheck-as-root: a stored spec with a bad path stays readable, but t
   expect(() => requirePath(path, 'relative')).toThrow('the path "a\\n/../../b"');
 });
 
-test('paths/no-traversal: a valid relative path never leaves its folder', () => {
+test('paths/no-traversal: a valid relative path never leaves its folder', async () => {
   const piece = fc.constantFrom('..', '.', '/', 'a', '\n', '\r', '\u2028', ' ');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const path = pieces.join('');
       if (findPathProblem(path, 'relative') === null) expect(partsOf(path)).not.toContain('..');

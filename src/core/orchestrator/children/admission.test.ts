@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { isMember } from '../../model/messages/membership.ts';
@@ -114,14 +114,14 @@ describe('admission', () => {
     });
   });
 
-  it('never lets in more keys than the token has uses, in any order of requests (admission/atomic-token-use, admission/one-key-per-name, admission/idempotent-retry)', () => {
+  it('never lets in more keys than the token has uses, in any order of requests (admission/atomic-token-use, admission/one-key-per-name, admission/idempotent-retry)', async () => {
     const requests = fc.array(
       fc.record({
         name: fc.constantFrom('n1', 'n2', 'n3', 'n4'),
         key: fc.constantFrom('1', '2', '3'),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 3 }), requests, (uses, asked) => {
         let record: TokenRecord = { ...token, usesLeft: uses };
         const children = new Map<string, ChildRecord>();

@@ -42,8 +42,7 @@ export interface AdmissionResult {
 
 export type TokenRefusal = Extract<ErrorCode, 'token_unknown' | 'token_expired'>;
 export type AdmissionRefusal =
-  | TokenRefusal
-  | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'wrong_name' | 'name_taken'>;
+  TokenRefusal | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'wrong_name' | 'name_taken'>;
 
 const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
   node: ['worker', 'free'],

@@ -265,7 +265,7 @@ export function desiredSince(
   // A site applies all parts together, so that it never gets half of an application's version.
   const isCluster = member.record.kind === 'cluster';
   let reached = from;
-  for (let start = 0; start < steps.length; ) {
+  for (let start = 0; start < steps.length;) {
     const set: SentAssignment[] = [];
     const unset: string[] = [];
     const withdrawn: string[] = [];

@@ -35,7 +35,7 @@ export class OnDemandReplica {
   }
 
   pass(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += TICK_MS;
       this.take({ type: 'timePassed' });
     }

@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseUrl } from '../../../core/base/urls.ts';
 import { sealWebhook } from './webhook.ts';
 
-test('a webhook shows the origin that Node connects to', () => {
+test('a webhook shows the origin that Node connects to', async () => {
   const cipher = { seal: String, open: String, digest: String };
   const piece = fc.constantFrom(
     ...'a.example 127.0.0.1 0x7f.1 [::1] :80 @ \\ / ? # %40'.split(' '),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 6 }), (pieces) => {
       const address = `http://${pieces.join('')}`;
       if (parseUrl(address) === null) return;

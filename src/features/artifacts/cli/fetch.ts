@@ -55,7 +55,7 @@ async function fetchFile(client: BlobClient, blob: BlobReference, path: string):
   const file = await open(path, 'a');
   try {
     let at = (await file.stat()).size;
-    for (let before = -1; at < blob.bytes; ) {
+    for (let before = -1; at < blob.bytes;) {
       const isStuck = at === before;
       before = at;
       try {

@@ -67,7 +67,7 @@ async function send(
 ): Promise<void> {
   const file = typeof bytes === 'string' ? await open(bytes) : null;
   try {
-    for (let at = 0, isOver = false; !isOver; ) {
+    for (let at = 0, isOver = false; !isOver;) {
       const piece =
         typeof bytes === 'string'
           ? await readPiece(file, at)

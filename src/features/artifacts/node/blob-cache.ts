@@ -401,7 +401,7 @@ export class BlobCache {
   ): Promise<void> {
     const missing = new CodedError('artifact_missing', `blob ${blob.sha256}`);
     let failure = missing;
-    for (let before = -1; draft.bytes < blob.bytes; ) {
+    for (let before = -1; draft.bytes < blob.bytes;) {
       const position = draft.bytes + (receiver?.pendingBytes ?? 0);
       if (position <= before) throw failure;
       before = position;
@@ -433,7 +433,7 @@ export class BlobCache {
   ): AsyncGenerator<Uint8Array> {
     const { bytes, sha256 } = blob;
     const draft = draftName(blob, MACHINE);
-    for (let at = from; at < bytes; ) {
+    for (let at = from; at < bytes;) {
       await fetch?.untilBeyond(at);
       const before = at;
       for await (const chunk of this.#components.store.read(sha256, at, draft)) {

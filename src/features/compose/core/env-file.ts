@@ -54,7 +54,7 @@ export function readEnvFile(
 ): void {
   const { document } = user.origin;
   const known: VariableLookUp = (name) => lookUp(name) ?? variables.get(name);
-  for (let at = 0, line = 1; at < text.length; ) {
+  for (let at = 0, line = 1; at < text.length;) {
     const origin = { document: { ...document, file: path }, path: [], line, column: 1 };
     const place = new ComposeField(null, origin);
     const skipped = matchAt(SPACE_OR_COMMENT, text, at);

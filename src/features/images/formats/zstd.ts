@@ -1,8 +1,6 @@
-/** Decodes a stream of Zstandard frames (RFC 8878, section 3.1), on every version of Node. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { pipeline, Readable, type Transform } from 'node:stream';
-import zlib from 'node:zlib';
+/** Decodes a stream of Zstandard frames (RFC 8878, section 3.1). */
+import { pipeline } from 'node:stream';
+import { createZstdDecompress } from 'node:zlib';
 import { ChunkReader } from '../../../formats/chunk-reader.ts';
 
 const FRAME_MAGIC = 0xfd2fb528;
@@ -16,8 +14,6 @@ export function isZstd(head: Buffer): boolean {
 
 export function decodeZstd(source: AsyncIterable<Uint8Array>): AsyncIterable<Buffer> {
   const blocks = splitIntoBlocks(source);
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: (to: object) => Transform };
-  if (!createZstdDecompress) return decodeWithProgram(blocks);
   return pipeline(blocks, createZstdDecompress({ chunkSize: 256 * 1024 }), () => undefined);
 }
 
@@ -42,7 +38,7 @@ async function* splitIntoBlocks(source: AsyncIterable<Uint8Array>): AsyncGenerat
     const descriptor = await reader.take(1);
     const flags = descriptor.readUInt8();
     const parts = [magic, descriptor, await reader.take(measureFrameHeader(flags))];
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const header = await reader.take(3);
       const fields = header.readUIntLE(0, 3);
       isLast = (fields & 1) === 1;
@@ -60,23 +56,4 @@ function measureFrameHeader(flags: number): number {
   const dictionaryBytes = (1 << (flags & 3)) >> 1;
   const sizeBytes = flags >> 6 === 0 ? Number(isSingleSegment) : 1 << (flags >> 6);
   return Number(!isSingleSegment) + dictionaryBytes + sizeBytes;
-}
-
-/** Node before 22.15 has no decoder, and the WebAssembly build for deltas cannot stream. */
-async function* decodeWithProgram(blocks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const child = spawn('zstd', ['--decompress', '--stdout'], { stdio: ['pipe', 'pipe', 'ignore'] });
-  await once(child, 'spawn').catch((cause) => {
-    const advice = 'install either, or compress the image with gzip';
-    throw new Error(`zstd needs Node 22.15 or newer, or the program zstd; ${advice}`, { cause });
-  });
-  const exit = once(child, 'exit');
-  const input = Readable.from(blocks).on('error', (error) => child.stdout.destroy(error));
-  input.pipe(child.stdin).on('error', () => undefined); // the exit code reports an early end
-  try {
-    yield* child.stdout;
-    if ((await exit)[0] !== 0) throw new Error('the zstd data is damaged');
-  } finally {
-    input.destroy();
-    child.kill();
-  }
 }

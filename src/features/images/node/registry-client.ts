@@ -206,7 +206,7 @@ export class RegistryClient {
   /** Responds to one challenge of each host on the way. */
   async #request(path: string, request: RegistryRequest): Promise<RegistryResponse> {
     this.#checkBackOff();
-    for (const challengers = new Set<string>(); ; ) {
+    for (const challengers = new Set<string>(); ;) {
       const result = await this.#follow(new URL(path, this.#base), request, this.#authorizations);
       const { host } = result.url;
       const isRepeated = challengers.has(host) || challengers.size > REDIRECTS_MAX;

@@ -7,7 +7,7 @@ export async function untilStored(
   poll: () => Promise<DownloadStatus>,
   onProgress?: (progress: string) => void,
 ): Promise<BlobReference> {
-  for (let last = ''; ; ) {
+  for (let last = ''; ;) {
     const status = await poll();
     if (status.state === 'stored') return status.contents;
     if (status.state === 'failed') throw new CodedError(status.code, status.what);

@@ -43,7 +43,7 @@ function restoreWith(spec: object) {
   const itemOf = (id: string, service = 'db') => ({ id, service, spec: stored, isStopped: false });
   /** Sends each part twice, as a broker may. */
   const report = (items: readonly InventoryItem[]) => {
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const message = reportInventory(must(root.saidToChildren.at(-1), 'a request'), items);
       for (const _ of [1, 2]) root.step({ type: 'childMessageReceived', child: 'ulm', message });
       isLast = message.inventory?.isLast ?? true;

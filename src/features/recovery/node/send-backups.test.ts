@@ -78,7 +78,7 @@ async function startRoot() {
       recorded = resolve;
     });
     scheduler.stateChanged();
-    for (const before = runs; runs === before; ) clock.advance(30_000);
+    for (const before = runs; runs === before;) clock.advance(30_000);
     await ran;
     return sent.splice(0);
   };

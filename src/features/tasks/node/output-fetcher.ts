@@ -73,7 +73,7 @@ export class OutputFetcher {
     if (isNewest) this.#newest.set(id, report);
     if (known) return;
     try {
-      for (let fetched: TaskReport | undefined; fetched !== this.#newest.get(id); ) {
+      for (let fetched: TaskReport | undefined; fetched !== this.#newest.get(id);) {
         fetched = must(this.#newest.get(id), 'a report');
         const stored = await this.#store(createFetch(child, fetched));
         if (stored !== null) record(stored);

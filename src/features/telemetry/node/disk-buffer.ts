@@ -157,7 +157,7 @@ export class DiskBuffer {
     const capacityBytes = this.#components.capacityBytes();
     // A small buffer has small files, so that it does not lose most of its records at once.
     const fileBytes = Math.min(telemetryLimits.exportBatchBytes, capacityBytes / 4);
-    for (let from = 0; from < lines.length; ) {
+    for (let from = 0; from < lines.length;) {
       const room = fileBytes - (this.#open?.bytes ?? 0);
       const count = countThatFit(lines, from, room);
       if (count === 0 && this.#open) this.#open = null;

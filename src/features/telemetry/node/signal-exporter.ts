@@ -59,7 +59,7 @@ export class SignalExporter {
 
   /** Sends what is buffered now. Later records wait, so that batches do not become tiny. */
   async #drain(): Promise<void> {
-    for (let left = this.buffer.counts.bytes; left > 0 && !this.#isStopped; ) {
+    for (let left = this.buffer.counts.bytes; left > 0 && !this.#isStopped;) {
       const batch = await this.buffer.take().catch((error: Error) => {
         this.problem = `cannot read a buffered batch, and will retry: ${error.message}`;
         return null;

@@ -55,7 +55,7 @@ export async function upgradeNode(
   let announced: Promise<void> | undefined;
   let move: UpgradeMove = { type: 'order', step: 'report' };
   try {
-    for (let pauseMs = FIRST_PAUSE_MS; move.type === 'order'; ) {
+    for (let pauseMs = FIRST_PAUSE_MS; move.type === 'order';) {
       if (upgrade.isRestarting) announced ??= announceRestart(client, node, ended.signal);
       await announced;
       try {

@@ -20,8 +20,7 @@ export type UpgradeOutcome =
   | { readonly type: 'failed'; readonly reason: string };
 
 export type UpgradeMove =
-  | { readonly type: 'order'; readonly step: UpgradeOrder['step'] }
-  | UpgradeOutcome;
+  { readonly type: 'order'; readonly step: UpgradeOrder['step'] } | UpgradeOutcome;
 
 /**
  * How long a node may be unreachable before its upgrade fails. This covers the launcher's full

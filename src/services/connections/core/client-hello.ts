@@ -69,7 +69,7 @@ export function readClientHello(received: Uint8Array): ClientHello {
 function messageIn(received: Uint8Array): Uint8Array | null {
   const joined = new Uint8Array(received.length);
   let joinedBytes = 0;
-  for (let at = 0; at < received.length; ) {
+  for (let at = 0; at < received.length;) {
     const [type, major, , high = 0, low = 0] = received.subarray(at, at + RECORD_HEADER);
     const length = high * 256 + low;
     if (type !== HANDSHAKE || (major ?? 3) !== 3 || length > RECORD_MAX) throw new InvalidMessage();

@@ -313,7 +313,7 @@ function statusTextOf({ statusMessage = '' }: ResponseHead): string {
   return statusMessage.replace(/[^\t -~\x80-\xff]/g, ' ');
 }
 
-/** Writes a response with a status below 200, for which Node 20 has no general method. */
+/** Writes a response with a status below 200 to a connection, with the bytes of its fields unchanged. */
 function writeInterim(user: Duplex, head: ResponseHead, own: readonly HeaderField[]): void {
   const lines = [...endToEndFields(head.rawHeaders), ...own].map((field) => field.join(': '));
   const status = `HTTP/1.1 ${head.statusCode} ${statusTextOf(head)}`;

@@ -40,7 +40,7 @@ function findFirstTime(schedule: MaintenanceSchedule, fromMs: number, isOpen: bo
   const ranges = schedule.windows.flatMap(rangesInWeek);
   const edges = ranges.flatMap(({ lengthMs, startMs }) => [startMs, startMs + lengthMs]);
   // Summer time can skip a weekly window once.
-  for (let atMs = fromMs; atMs < fromMs + 3 * WEEK_MS; ) {
+  for (let atMs = fromMs; atMs < fromMs + 3 * WEEK_MS;) {
     const wallMs = atMs + offsetMs(schedule.timeZone, atMs) - MONDAY_MS;
     if (ranges.some((one) => inWeek(wallMs - one.startMs) < one.lengthMs) === isOpen) return atMs;
     const edgeMs = atMs + Math.min(...edges.map((edge) => inWeek(edge - wallMs) || WEEK_MS));

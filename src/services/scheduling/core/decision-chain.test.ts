@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { DecisionRecord } from '../../../core/model/views/decisions.ts';
@@ -75,9 +75,9 @@ describe('the chain of decision records', () => {
     expect(verdictOf(copyOf(chainOf(0)))).toMatchObject({ ok: true, records: 0 });
   });
 
-  it('is not verified by any single change of any record (decisions/chained-hashes)', () => {
+  it('is not verified by any single change of any record (decisions/chained-hashes)', async () => {
     const kept = copyOf(chainOf(5));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 4 }), fc.nat(), (at, choice) => {
         const record = kept.records[at] as DecisionRecord;
         const paths = leaves(record);

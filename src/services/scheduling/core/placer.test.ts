@@ -2,7 +2,7 @@
  * placer/fresh-candidates and placer/deterministic-choice: a placer that has seen everything happen
  * answers as one that sees it all for the first time.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { summaryOfNode } from '../../../core/capacity/summaries.ts';
@@ -207,8 +207,8 @@ class World {
 }
 
 describe('a placer', () => {
-  it('answers after whatever has happened as one that was just made (placer/fresh-candidates, placer/deterministic-choice)', () => {
-    fc.assert(
+  it('answers after whatever has happened as one that was just made (placer/fresh-candidates, placer/deterministic-choice)', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...PLACEMENT_POLICIES),
         fc.array(step, { maxLength: 40 }),

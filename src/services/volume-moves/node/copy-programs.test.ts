@@ -26,7 +26,10 @@ async function copy(isLastPass: boolean): Promise<void> {
       { source: join(folder, side), target: '/data/0', isWritable },
       { source: join(folder, 'work'), target: '/work', isWritable },
     ];
-    const [stream, { signal }] = [Duplex.from({ readable, writable }), new AbortController()];
+    const [stream, { signal }] = [
+      Duplex.from({ readable, writable } as never),
+      new AbortController(),
+    ];
     return runCopyProgram({ data, isLastPass, node: '', step }, mounts, stream, signal);
   };
   for (const [read, write] of [

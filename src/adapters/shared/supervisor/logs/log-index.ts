@@ -187,7 +187,7 @@ export class Timestamper {
     }
     const parts: Uint8Array[] = [];
     let timestamp: Uint8Array | null = null;
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       while (this.#isPassed(position + from)) {
         this.#next += 1;
         timestamp = null;

@@ -139,7 +139,7 @@ export class FileBlobStore implements BlobStore {
     const file = await this.#open(hash, draft);
     this.#readers += 1;
     try {
-      for (let at = from; ; ) {
+      for (let at = from; ;) {
         const { buffer, bytesRead } = await this.#reads.run(() => {
           const share = Math.floor(artifactLimits.blobReadBytes / this.#readers);
           const bytes = Math.max(READ_BYTES_MIN, Math.min(share, READ_BYTES));

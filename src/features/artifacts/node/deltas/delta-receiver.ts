@@ -91,7 +91,7 @@ export class DeltaReceiver {
       () => new CodedError('unreachable', 'the download ended early'),
     );
     try {
-      for (let position = from; position < blob.bytes; ) {
+      for (let position = from; position < blob.bytes;) {
         const { at, bytes } = segmentAt(position, blob.bytes);
         const [type] = await reader.take(1);
         if (type === RECORDS.wait) continue;

@@ -82,7 +82,7 @@ export class DeltaSender {
     this.#transfers += 1;
     try {
       const delta = { ...wanted, bases: yield* this.#keepAlive(this.#chooseBases(wanted)) };
-      for (let position = from; position < delta.blob.bytes; ) {
+      for (let position = from; position < delta.blob.bytes;) {
         const { at, bytes } = segmentAt(position, delta.blob.bytes);
         const patch = yield* this.#keepAlive(this.#prepare(delta, at, bytes));
         const rest = at + bytes - position;

@@ -47,7 +47,11 @@ export function segmentAt(position: number, blobBytes: number): { at: number; by
 }
 
 export async function checksumOf(data: Uint8Array): Promise<string> {
-  return Buffer.from(await subtle.digest('SHA-256', data)).toString('hex', 0, CHECKSUM_BYTES);
+  return Buffer.from(await subtle.digest('SHA-256', data as Uint8Array<ArrayBuffer>)).toString(
+    'hex',
+    0,
+    CHECKSUM_BYTES,
+  );
 }
 
 export function encodeLength(length: number): Buffer {

@@ -148,7 +148,7 @@ export class ChunkTransfer {
   async check(to: CopyDestination, id: string, skippedFiles = 0): Promise<boolean> {
     let isIntact = true;
     // Continues after a damaged file, so that one upload repairs all of them.
-    for (let from = skippedFiles; ; ) {
+    for (let from = skippedFiles; ;) {
       const reply: CopyReply<'check'> = await this.#ask({
         type: 'check',
         ...this.#sender,
@@ -189,7 +189,7 @@ export class ChunkTransfer {
     file: CopyFile,
     from: number,
   ): AsyncGenerator<Uint8Array> {
-    for (let offset = from; offset < file.bytes; ) {
+    for (let offset = from; offset < file.bytes;) {
       const readChunk = () => {
         const bytes = Math.min(this.#chunkBytes, file.bytes - offset);
         return this.#timed(

@@ -27,7 +27,7 @@ export class ProtocolMonitor {
     const before = this.#session.participants[from];
     // Accept a repeated message without changing the state, because its receiver ignores it.
     if (before && before.after(message) === before) return null;
-    for (let session = this.#session; ; ) {
+    for (let session = this.#session; ;) {
       const sender = session.participants[from];
       if (sender === undefined) return `${from} does not take part`;
       const sent = send(session, message);
