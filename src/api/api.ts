@@ -26,7 +26,7 @@ import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
 import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
 import { volumeRoutes } from '../data/api/routes.ts';
-import { asRequest } from '../io/web-socket-proxy.ts';
+import { asRequest, onBodylessUpgrade } from '../io/web-socket-proxy.ts';
 import { applicationRoutes } from '../services/applications/api/routes.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
 import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
@@ -164,7 +164,7 @@ export async function createApi(
 }
 
 function addUpgrades(app: Api, context: RouteContext, handler: RequestListener): void {
-  app.server.on('upgrade', (request, socket, head) => {
+  onBodylessUpgrade(app.server, (request, socket, head) => {
     const { url = '' } = request;
     if (url === TUNNEL_PATH && context.serveTunnel) context.serveTunnel(socket, head);
     else if (acceptsUpgrade(context, url))

@@ -2,6 +2,7 @@
  * Passes the calls of a node's parent to their handlers. The server has no port: it responds on
  * connections that the node has dialled, which only the parent can request, over the uplink.
  */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { limits } from '../core/base/limits/limits.ts';
@@ -13,6 +14,7 @@ import { type ByteStream, matchPath, type NodeCall } from '../core/model/message
 import { validate } from '../core/model/validation.ts';
 import { readBody } from './http-client.ts';
 import { sendBytes, sendError } from './http-responses.ts';
+import { onBodylessUpgrade } from './web-socket-proxy.ts';
 
 const CONTENT_TYPES = { file: 'application/octet-stream', log: 'text/plain; charset=utf-8' };
 
@@ -51,7 +53,7 @@ export class NodeServer {
     this.#server = createServer((request, response) => {
       this.#respond(request, response).catch((error: unknown) => sendError(response, error));
     });
-    this.#server.on('upgrade', ({ url }, socket, head) => {
+    onBodylessUpgrade(this.#server, ({ url }, socket, head) => {
       if (url === TUNNEL_PATH) serveTunnel(socket, head);
       else socket.destroy();
     });

@@ -5,6 +5,7 @@ import {
   type IncomingHttpHeaders,
   type IncomingMessage,
   type RequestListener,
+  type Server,
   ServerResponse,
 } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -17,6 +18,20 @@ const SUBPROTOCOL = 'tendril';
 const CREDENTIAL_SUBPROTOCOL = /(?:^|,) *bearer\.([\w-]+) *(?:,|$)/;
 
 type UpgradeListener = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+
+/** What a client sends after the body of its request. Node hands it over as a stream of its own. */
+const upgradedStreams = new WeakMap<IncomingMessage, Duplex>();
+
+/**
+ * Listens for the upgrades of a server whose protocols have no request body. For a request with an
+ * incomplete one, Node passes a wrapper instead of the socket, so that connection is closed.
+ */
+export function onBodylessUpgrade(server: Server, listener: UpgradeListener): void {
+  server.on('upgrade', (request, socket, head) => {
+    if (socket === request.socket) listener(request, socket, head);
+    else socket.on('error', () => undefined).destroy();
+  });
+}
 
 /** Like `respondToUpgrade`, for the API, where a browser's credential is in a subprotocol. */
 export function asRequest(listener: RequestListener): UpgradeListener {
@@ -33,6 +48,10 @@ export function asRequest(listener: RequestListener): UpgradeListener {
 export function respondToUpgrade(listener: RequestListener): UpgradeListener {
   return (request, socket, head) => {
     if (head.length > 0) socket.unshift(head);
+    upgradedStreams.set(
+      request,
+      socket.on('error', () => undefined),
+    ); // `close` follows
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     try {
@@ -41,7 +60,7 @@ export function respondToUpgrade(listener: RequestListener): UpgradeListener {
       socket.destroy(); // the client has not waited for the answer to its previous request
       return;
     }
-    socket.on('drain', () => response.emit('drain')); // the server no longer does that
+    request.socket.on('drain', () => response.emit('drain')); // the server no longer does that
     response.once('finish', () => socket.end(() => socket.destroy()));
     listener(request, response);
   };
@@ -66,6 +85,11 @@ function moveCredential({ headers }: IncomingMessage): void {
  */
 export function isUpgrade(request: IncomingMessage): boolean {
   return 'upgrade' in request && request.upgrade === true;
+}
+
+/** The connection of a request that `respondToUpgrade` has accepted, without the request's body. */
+export function upgradedStreamOf(request: IncomingMessage): Duplex {
+  return upgradedStreams.get(request) ?? request.socket;
 }
 
 /** The upgrade headers that the next server needs. Empty for an ordinary request. */

@@ -123,6 +123,10 @@ describe('the one TLS port', () => {
     expect(await upgrade('/v1/streams/abc')).toContain('101');
     for (const path of ['/mqtt/x', '/v1/streams', '/v1/streams/a/b', '/', '/other', '*'])
       expect(await upgrade(path)).toContain('404');
+    const withBody = await dial(site);
+    const fields = 'Host: x\r\nConnection: Upgrade\r\nUpgrade: x\r\nContent-Length: 9';
+    withBody.write(`POST /mqtt HTTP/1.1\r\n${fields}\r\n\r\nhalf`);
+    expect(await readAll(withBody)).toBe('');
     expect(seen).toEqual(['/mqtt /mqtt?x=1', '/v1/streams/ /v1/streams/abc']);
   });
 

@@ -39,6 +39,7 @@ import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import { childOf, type ReplicaName, replicaOf } from '../../formats/identity-name.ts';
 import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import { serveWithPipelineLimit } from '../../io/pipeline-limit.ts';
+import { onBodylessUpgrade } from '../../io/web-socket-proxy.ts';
 import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ServerIdentity } from './authority.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
@@ -216,9 +217,7 @@ export class SecureServer {
     this.server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
       refuseRequest(error, socket),
     );
-    this.server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) =>
-      this.#route(request, socket, head),
-    );
+    onBodylessUpgrade(this.server, (request, socket, head) => this.#route(request, socket, head));
   }
 
   /**

@@ -4,6 +4,7 @@
  * checked, because the scope of a service follows from its key. Views get their names here last,
  * after they have been filtered. A key is shown only if a nearer service has taken the name.
  */
+
 import type { Principal } from '../../core/access/principal.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
 import { PARENT_KEY_SOURCE, splitServiceKey } from '../../core/base/parent-key.ts';
@@ -18,7 +19,7 @@ import type {
   ViewChange,
 } from '../../core/model/views/views.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';
-import type { ApplicationView } from '../../services/applications/core/schema.ts';
+import type { ApplicationView } from '../../services/applications/core/view-schema.ts';
 import type { Backend } from '../backend.ts';
 import { seesService } from './visibility.ts';
 

@@ -2,13 +2,14 @@
  * Serves the dashboard on loopback, and forwards its requests with the token of the context, as
  * `kubectl proxy` does (ADR 0036). The transport retries them at other replicas.
  */
+
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { WebSocketServer } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
-import { asRequest, isUpgrade, pickHeaders } from '../../io/web-socket-proxy.ts';
+import { asRequest, isUpgrade, onBodylessUpgrade, pickHeaders } from '../../io/web-socket-proxy.ts';
 import { isRecord } from '../api/failures.ts';
 import type { ApiTransport } from '../api/transport.ts';
 import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
@@ -38,7 +39,7 @@ export class DashboardProxy {
     const handle = (request: IncomingMessage, response: ServerResponse) => {
       this.#route(request, response).catch((error: unknown) => refuse(response, error));
     };
-    this.#server.on('request', handle).on('upgrade', asRequest(handle));
+    onBodylessUpgrade(this.#server.on('request', handle), asRequest(handle));
     this.#server.on('connection', (socket) => socket.on('error', () => socket.destroy()));
   }
 

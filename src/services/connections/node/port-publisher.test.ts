@@ -79,8 +79,11 @@ test('each host has its service, and the bytes of the user are unchanged', async
     user.write(bytes);
   });
   connectSecurely({ socket: near, servername: 'blog.example.org' }).on('error', () => undefined);
-  const received = await vi.waitUntil(() => user.read() as Buffer | null);
-  expect(received).toEqual(Buffer.concat([Buffer.from('blog blog.example.org:'), ...sent]));
+  const received: Buffer[] = [];
+  user.on('data', (bytes: Buffer) => received.push(bytes));
+  const expected = () => Buffer.concat([Buffer.from('blog blog.example.org:'), ...sent]);
+  await vi.waitFor(() => expect(Buffer.concat(received)).toEqual(expected()));
+  expect(sent).not.toEqual([]);
 });
 
 test('a user who sends the name of the host byte by byte is disconnected', async () => {

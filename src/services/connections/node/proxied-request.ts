@@ -6,13 +6,14 @@
  *  - https/unchanged-bytes: The bytes of headers, trailers and the status text arrive as they were
  *    sent. Node reads them as Latin-1, so they must be written in that encoding too.
  */
+
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage, InformationEvent, OutgoingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { type StreamedRequest, streamRequest } from '../../../io/http-client.ts';
-import { isUpgrade } from '../../../io/web-socket-proxy.ts';
+import { isUpgrade, upgradedStreamOf } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import {
   endToEndFields,
@@ -195,14 +196,11 @@ export class ProxiedRequest extends EventEmitter {
 
   #upload(outgoing: StreamedRequest): void {
     const { clock, request } = this.#components;
-    // Node leaves the body of an upgrade in the socket. What follows it must wait for status 101.
-    const body = isUpgrade(request) ? request.socket : request;
-    let bytesLeft = Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY);
     let cancelTimer = (): void => undefined;
     const awaitClient = (): void => {
       cancelTimer();
       cancelTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
-      body.resume();
+      request.resume();
     };
     const finish = (): void => {
       this.#stopUpload();
@@ -210,26 +208,18 @@ export class ProxiedRequest extends EventEmitter {
       outgoing.end();
     };
     const pass = (bytes: Buffer): void => {
-      const own = bytes.subarray(0, bytesLeft);
-      bytesLeft -= own.length;
-      const hasCapacity = outgoing.write(own);
-      if (body !== request && bytesLeft === 0) {
-        finish();
-        body.pause().unshift(bytes.subarray(own.length));
-      } else if (hasCapacity) awaitClient();
+      if (outgoing.write(bytes)) awaitClient();
       else {
         cancelTimer();
-        body.pause();
+        request.pause();
       }
     };
     this.#stopUpload = () => {
       cancelTimer();
-      body.off('data', pass);
-      request.off('end', finish);
+      request.off('data', pass).off('end', finish);
       outgoing.off('drain', awaitClient);
     };
-    body.on('data', pass);
-    if (body === request) request.once('end', finish);
+    request.on('data', pass).once('end', finish);
     outgoing.on('drain', awaitClient);
     flushHead(outgoing);
     awaitClient();
@@ -281,7 +271,8 @@ export class ProxiedRequest extends EventEmitter {
   }
 
   #switchProtocols(incoming: IncomingMessage, connection: Duplex, head: Buffer): void {
-    const user: Duplex = this.#components.request.socket;
+    const { request } = this.#components;
+    const user = upgradedStreamOf(request);
     this.#stopUpload();
     writeInterim(user, incoming, [
       ['connection', 'upgrade'],
@@ -289,8 +280,25 @@ export class ProxiedRequest extends EventEmitter {
     ]);
     user.write(head);
     this.#outgoing = null;
-    join(user, connection);
+    if (this.#hasBody && !request.readableEnded) joinAfterBody(request, user, connection);
+    else join(user, connection);
   }
+}
+
+/** A program may switch before it has read the body, whose rest precedes the new protocol. */
+function joinAfterBody(request: IncomingMessage, user: Duplex, connection: Duplex): void {
+  const abort = (): void => {
+    user.destroy();
+    connection.destroy();
+  };
+  user.once('close', abort);
+  connection.on('error', abort).once('close', abort).pipe(user);
+  request.pipe(connection, { end: false });
+  request.once('end', () => {
+    user.off('close', abort);
+    connection.off('close', abort).unpipe(user);
+    join(user, connection);
+  });
 }
 
 function framingOf({ headers, method = '' }: IncomingMessage): HeaderField[] {
@@ -313,7 +321,7 @@ function statusTextOf({ statusMessage = '' }: ResponseHead): string {
   return statusMessage.replace(/[^\t -~\x80-\xff]/g, ' ');
 }
 
-/** Writes a response with a status below 200 to a connection, with the bytes of its fields unchanged. */
+/** Writes a response with a status below 200, and keeps the bytes of its fields. */
 function writeInterim(user: Duplex, head: ResponseHead, own: readonly HeaderField[]): void {
   const lines = [...endToEndFields(head.rawHeaders), ...own].map((field) => field.join(': '));
   const status = `HTTP/1.1 ${head.statusCode} ${statusTextOf(head)}`;

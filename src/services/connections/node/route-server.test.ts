@@ -179,8 +179,11 @@ function acceptUpgrades({ program }: Awaited<ReturnType<typeof start>>, protocol
     requests.push(request);
     const lines = ['HTTP/1.1 101 OK', FIELDS, 'Connection: upgrade', `Upgrade: ${protocol}`];
     socket.on('error', () => {}).write(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');
-    socket.write(first);
-    socket.pipe(socket);
+    request.on('data', (bytes) => socket.write(bytes));
+    request.once('end', () => {
+      socket.write(first);
+      socket.pipe(socket);
+    });
   });
   return requests;
 }
@@ -196,6 +199,20 @@ test.each(['', 'body', 'long'.repeat(50_000)])('any upgrade passes, with body %#
   const lines = ['HTTP/1.1 101 OK', FIELDS, 'connection: upgrade', 'upgrade: Control/2'];
   expect(await received).toBe(`${lines.join('\r\n')}\r\n\r\n${body}early late`);
   expect(requests[0]?.headers).toMatchObject({ upgrade: 'control/2, other', cookie: BYTES });
+});
+
+test('a client that resets its connection within the body of an upgrade ends only that', async () => {
+  const started = await start();
+  const requests = acceptUpgrades(started, 'other');
+  const socket = started.open();
+  socket.write(
+    `${head('POST /', 'Content-Length: 9', 'Connection: upgrade', 'Upgrade: other')}half`,
+  );
+  await once(socket, 'data');
+  const closed = new Promise((resolve) => requests[0]?.socket.once('close', resolve));
+  socket.destroy(new Error('reset'));
+  await closed;
+  expect(await exchange(started.open(), head('GET /', 'Connection: close'))).toContain(' 200 ');
 });
 
 test.each(['h2c', 'H2C', 'HTTP/2.0', 'TLS/1.2, HTTP/1.1'])(
