@@ -1,7 +1,7 @@
 /**
- * Removes the cache of encoded packet lengths from the mqtt-packet 9 that the MQTT client uses. Each
- * of its 16,384 entries is a slice of Node's buffer pool, and keeps that pool alive for as long as
- * Tendril runs. mqtt-packet 10 has fixed this.
+ * Removes the cache of encoded packet lengths from the mqtt-packet 9 that the MQTT client uses.
+ * Each of its 16,384 entries is a slice of Node's buffer pool, and keeps that pool alive for as
+ * long as Tendril runs. mqtt-packet 10 has fixed this.
  */
 import { readFileSync } from 'node:fs';
 

@@ -21,11 +21,11 @@ const ORCHESTRATOR_IMPORTS = [
     importer: /\/kind\.ts$/,
     targets: [
       /^src\/(core\/orchestrator|core\/quotas|services\/reconcile)\//,
+      /^src\/(core\/model\/views\/views|services\/applications\/core\/view-schema)\.ts$/,
       /^src\/services\/.*\/(views|site-views|resolver|skipped-sites|value-changes)\.ts$/,
       /\/(alerts|columns|describe-binding|describe-sites|impact|rules|seal)\.ts$/,
     ],
   },
-  { importer: /\/model\/views\/views\.ts$/, targets: [/^src\/core\/model\/messages\//] },
   { importer: /\/model\/errors\.ts$/, targets: [/^src\/features\/errors\.ts$/] },
 ];
 

@@ -16,7 +16,7 @@ import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import type { RolloutPolicy } from '../core/model/rollouts/policy.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
-import type { ApplicationView } from '../services/applications/core/schema.ts';
+import type { ApplicationView } from '../services/applications/core/view-schema.ts';
 
 export interface ManifestService {
   readonly labels: Readonly<Record<string, string>>;

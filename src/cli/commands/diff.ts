@@ -1,10 +1,11 @@
 /** `tendril diff -f FILE` */
+
 import type { Command } from 'commander';
 import { createTwoFilesPatch } from 'diff';
 import type { ApplyResult } from '../../api/schemas.ts';
 import { must } from '../../core/base/assert.ts';
 import type { MemberEffect } from '../../core/kinds/kind.ts';
-import type { ApplicationView } from '../../services/applications/core/schema.ts';
+import type { ApplicationView } from '../../services/applications/core/view-schema.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { referenceTo } from '../kinds.ts';

@@ -1,4 +1,5 @@
 /** Completes applications with what depends on their deployed version, before they are sent. */
+
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -11,7 +12,8 @@ import {
 import type { NamedMembers } from '../../services/applications/cli/data-risks.ts';
 import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import { confirmServiceChanges } from '../../services/applications/cli/service-changes.ts';
-import type { ApplicationSpec, ApplicationView } from '../../services/applications/core/schema.ts';
+import type { ApplicationSpec } from '../../services/applications/core/schema.ts';
+import type { ApplicationView } from '../../services/applications/core/view-schema.ts';
 import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import type { HookContext } from '../feature.ts';
 import { applyAll } from './apply-all.ts';

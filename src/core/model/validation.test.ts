@@ -71,11 +71,7 @@ describe('validate', () => {
       { runtime: undefined },
       'spec.runtime: runtime must be one of process, python, javascript, container, vm, wasm',
     ],
-    [
-      'a fraction',
-      { replicas: 1.5 },
-      'spec.replicas: expected a whole number up to 1000, per-node or per-site',
-    ],
+    ['a fraction', { replicas: 1.5 }, 'spec.replicas: expected a whole number, got 1.5'],
     ['an empty command', { command: [] }, 'spec.command: specify the program to run'],
     ['a list for text', { command: [['sh']] }, 'spec.command[0]: expected text, got a list'],
     [

@@ -2,9 +2,10 @@
  * Deploys the shops from project/compose.yaml, which never changes. A release sets variables in
  * `.env`, and a second file has what only Tendril needs.
  */
+
 import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../src/services/applications/core/view-schema.ts';
 import { MOSQUITTO_DATA } from '../../rig/mosquitto-image.ts';
 import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
 import type { BadRelease, ShopSettings } from './application.ts';

@@ -1,4 +1,5 @@
 /** Reads and applies manifests with the code of `tendril apply`. */
+
 import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { applyAll } from '../../../src/cli/manifest/apply-all.ts';
 import type { LocalFiles } from '../../../src/cli/manifest/manifest-source.ts';
@@ -19,7 +20,7 @@ import {
   type NamedMembers,
   namesOfUsed,
 } from '../../../src/services/applications/cli/data-risks.ts';
-import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../src/services/applications/core/view-schema.ts';
 import { request } from '../api/client.ts';
 import { RequestError } from '../api/error.ts';
 

@@ -5,6 +5,7 @@
  *  - dashboard/reconnect-equals-reload: Each watch starts from nothing, and replaces the state when
  *    it is complete.
  */
+
 import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import { scopeOfEvent, scopeOfInstance, scopeOfName } from '../../../src/core/access/scopes.ts';
 import { backOffMs } from '../../../src/core/base/back-off.ts';
@@ -15,7 +16,7 @@ import type {
   ServiceView,
   StatusView,
 } from '../../../src/core/model/views/views.ts';
-import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../src/services/applications/core/view-schema.ts';
 import { streamText } from '../api/client.ts';
 import { type RequestError, toRequestError } from '../api/error.ts';
 import { EventParser } from '../api/server-sent-events.ts';

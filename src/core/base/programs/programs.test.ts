@@ -11,8 +11,8 @@ test.each([
   ['runc', 'runc version 1.1.0-0ubuntu1', undefined],
   ['restic', 'restic 0.9.6 compiled with go1.12.12 on linux/amd64', '0.9.6'],
   ['restic', 'restic 0.14.0 compiled with go1.19.8 on linux/amd64', undefined],
-  ['Node', 'v18.20.4', '18.20.4'],
-  ['Node', '20.20.2', undefined],
+  ['Node', 'v24.24.0', '24.24.0'],
+  ['Node', '26.0.0', undefined],
 ] as const)('%s that prints %j', (name, output, tooOld) => {
   expect(explainTooOld(name, output)?.match(/found (.*);/)?.[1]).toBe(tooOld);
 });

@@ -9,10 +9,8 @@ import {
   type BuiltImage,
   withAdditions,
 } from '../../../services/applications/core/project-additions.ts';
-import type {
-  ApplicationSpec,
-  ApplicationView,
-} from '../../../services/applications/core/schema.ts';
+import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../services/applications/core/view-schema.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import type { VolumeSeed } from '../core/draft.ts';
 

@@ -1,10 +1,11 @@
 /** Asks the user about the changes that put data at risk. */
+
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { applicationKind } from '../core/kind.ts';
-import type { ApplicationView } from '../core/schema.ts';
+import type { ApplicationView } from '../core/view-schema.ts';
 import { readApplication } from './application-client.ts';
 import {
   type DataRisk,

@@ -1,4 +1,5 @@
 /** Formats the output of `tendril describe` and `tendril history` for an application. */
+
 import { eventSection } from '../../../cli/describe.ts';
 import { referenceTo } from '../../../cli/kinds.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
@@ -18,7 +19,7 @@ import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
 import type { EventView, VolumeView } from '../../../core/model/views/views.ts';
 import { describeCommit } from '../core/commit.ts';
-import type { ApplicationVersionView, ApplicationView, MemberChange } from '../core/schema.ts';
+import type { ApplicationVersionView, ApplicationView, MemberChange } from '../core/view-schema.ts';
 
 /** The changed fields of one member that `history` shows without `-o wide`. */
 const FIELDS_SHOWN = 5;

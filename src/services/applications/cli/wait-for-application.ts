@@ -1,10 +1,11 @@
 /** Waits until all services of an application are ready. */
+
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { runningMessage, waitForServices, warningsAbout } from '../../../cli/wait-running.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { ApplicationView } from '../core/schema.ts';
+import type { ApplicationView } from '../core/view-schema.ts';
 import { readApplication } from './application-client.ts';
 
 /**

@@ -15,19 +15,13 @@ import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { previewContents } from '../../reconcile/core/contents.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { resourcesWith } from '../../values/core/resolver.ts';
-
 import { warnOfLackingSites } from '../../values/core/skipped-sites.ts';
 import { isServiceMember } from './member-requests.ts';
-
 import { APPLICATION_KIND } from './records.ts';
-import {
-  type ApplicationSpec,
-  type ApplicationView,
-  applicationSchema,
-  applicationViewSchema,
-  memberKindOf,
-} from './schema.ts';
+import { type ApplicationSpec, applicationSchema, memberKindOf } from './schema.ts';
 import { resolveMembers } from './scoped-names.ts';
+import type { ApplicationView } from './view-schema.ts';
+import { applicationViewSchema } from './view-schema.ts';
 import { applicationView, compareMembers, previewMembers } from './views.ts';
 
 export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {

@@ -24,13 +24,9 @@ import {
   readMembers,
   type StoredMember,
 } from './records.ts';
-import {
-  type ApplicationVersionView,
-  type ApplicationView,
-  type MemberChange,
-  memberKindOf,
-} from './schema.ts';
+import { memberKindOf } from './schema.ts';
 import { explainUnfollowedValues } from './site-conversions.ts';
+import type { ApplicationVersionView, ApplicationView, MemberChange } from './view-schema.ts';
 
 export function applicationView(record: ResourceRecord, context: ViewContext): ApplicationView {
   const { createdAtMs, labels, name, updatedAtMs } = record;

@@ -15,7 +15,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { printUndoOffers, readUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
-import type { ApplicationView } from '../../applications/core/schema.ts';
+import type { ApplicationView } from '../../applications/core/view-schema.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
 /**

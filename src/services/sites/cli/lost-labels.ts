@@ -1,4 +1,5 @@
 /** Finds the per-site projects that would stop because a Site loses a label or is deleted. */
+
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { confirmChange } from '../../../cli/manifest/questions.ts';
@@ -6,7 +7,8 @@ import { listNames } from '../../../core/base/list-names.ts';
 import { formatLabels, type Resource } from '../../../core/kinds/kind.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { applicationKind } from '../../applications/core/kind.ts';
-import type { ApplicationSpec, ApplicationView } from '../../applications/core/schema.ts';
+import type { ApplicationSpec } from '../../applications/core/schema.ts';
+import type { ApplicationView } from '../../applications/core/view-schema.ts';
 import { siteKind } from '../core/kind.ts';
 import type { SiteView } from '../core/schema.ts';
 

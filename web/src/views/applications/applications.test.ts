@@ -3,7 +3,7 @@ import type { ServiceView } from '../../../../src/core/model/views/views.ts';
 import type {
   ApplicationVersionView,
   ApplicationView,
-} from '../../../../src/services/applications/core/schema.ts';
+} from '../../../../src/services/applications/core/view-schema.ts';
 import { isCoveredByApplication } from './failed-updates.ts';
 import { describeReadyServices, withLiveServices } from './live-application.ts';
 import { findRollbackChoices, findVersionAtSite } from './versions.ts';

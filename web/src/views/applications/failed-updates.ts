@@ -1,9 +1,8 @@
-import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
-
 /**
  * Whether the failed update of a service is not a problem of its own, because its application
  * reports the rollback, or no longer has the service.
  */
+import type { ApplicationView } from '../../../../src/services/applications/core/view-schema.ts';
 export function isCoveredByApplication(
   service: string,
   applications: readonly Pick<ApplicationView, 'failedUpdate' | 'versions'>[],

@@ -1,9 +1,9 @@
 /** The versions of an application, newest first, with who changed what. */
-import './applications.css';
 import type {
   ApplicationView,
   MemberChange,
-} from '../../../../src/services/applications/core/schema.ts';
+} from '../../../../src/services/applications/core/view-schema.ts';
+import './applications.css';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';

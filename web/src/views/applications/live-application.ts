@@ -1,7 +1,8 @@
 /** Combines an application with the current state of its services. */
+
 import type { ServiceView } from '../../../../src/core/model/views/views.ts';
 import { phaseOfApplication } from '../../../../src/services/applications/core/application-phase.ts';
-import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../../src/services/applications/core/view-schema.ts';
 
 export interface LiveApplication extends ApplicationView {
   readonly services: ServiceView[];

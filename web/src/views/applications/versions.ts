@@ -2,7 +2,7 @@
 import type {
   ApplicationVersionView,
   ApplicationView,
-} from '../../../../src/services/applications/core/schema.ts';
+} from '../../../../src/services/applications/core/view-schema.ts';
 import type { SiteServiceView } from '../../../../src/services/sites/core/schema.ts';
 import type { HealthCondition } from '../../state/health.ts';
 import type { LiveApplication } from './live-application.ts';

@@ -1,4 +1,5 @@
 /** What needs the attention of an operator, worst first. */
+
 import { computed } from '@preact/signals';
 import type { NodeList } from '../../../../src/api/schemas.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
@@ -7,7 +8,7 @@ import { describeCondition, problemsIn, ruleOf } from '../../../../src/core/mode
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { OrchestratorBackupStatus } from '../../../../src/features/recovery/core/schema.ts';
-import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
+import type { ApplicationView } from '../../../../src/services/applications/core/view-schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
