@@ -94,7 +94,8 @@ export async function buildDataRoot(images: readonly CachedImage[]): Promise<str
 
 async function listLibraries(programs: readonly string[]): Promise<string[]> {
   const { stdout } = await run('ldd', programs);
-  return [...new Set(stdout.match(/\/\S+(?= \(0x)/g))].sort();
+  // The loader needs its cache for a library outside of its default folders.
+  return ['/etc/ld.so.cache', ...new Set(stdout.match(/\/\S+(?= \(0x)/g))].sort();
 }
 
 async function writeRoot(root: string, recipe: ImageRecipe, paths: readonly string[]) {
