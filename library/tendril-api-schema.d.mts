@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 305ae804da812a03b57ac06bc5cdc93f759cf132e529d633f244b5bd545d7c8a
+// 344c861e5356df19ac4222d8ded01a86efe434ae33de0897d6ac1530ab152df8
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -2593,7 +2593,6 @@ export interface components {
       /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
       name: string;
       kind: "node" | "cluster";
-      /** Format: starts_with */
       csrPem: string;
       nowMs: number;
     };
@@ -2607,12 +2606,10 @@ export interface components {
       works: boolean;
       protocol?: number;
       serverNames: string[];
-      /** Format: starts_with */
       csrPem: string;
       nowMs: number;
     };
     RenewRequestInput: {
-      /** Format: starts_with */
       csrPem: string;
       succession?: string;
     };
@@ -4491,33 +4488,24 @@ export interface components {
       error: components["schemas"]["Shared_5b3baa4d"];
     };
     CaResponse: {
-      /** Format: starts_with */
       caPem: string;
       formerCas?: {
-        /** Format: starts_with */
         caPem: string;
-        /** Format: starts_with */
         crossPem: string;
       }[];
       nowMs: number;
       endorsements?: {
-        /** Format: starts_with */
         parentCaPem: string;
         formerParentCas?: {
-          /** Format: starts_with */
           caPem: string;
-          /** Format: starts_with */
           crossPem: string;
         }[];
-        /** Format: starts_with */
         certificatePem: string;
         signature: string;
       }[];
     };
     JoinResponse: {
-      /** Format: starts_with */
       certificatePem: string;
-      /** Format: starts_with */
       caPem: string;
       orchestratorName: string;
       broker?: string;
@@ -4544,9 +4532,7 @@ export interface components {
       }[];
     };
     ReplicaJoinResponse: {
-      /** Format: starts_with */
       certificatePem: string;
-      /** Format: starts_with */
       nodeCertificatePem: string;
       orchestratorName: string;
       broker?: string;
@@ -4563,9 +4549,7 @@ export interface components {
       }[];
     };
     IssuedCertificates: {
-      /** Format: starts_with */
       certificatePem: string;
-      /** Format: starts_with */
       nodeCertificatePem: string;
     };
     Sealed: {
@@ -4575,14 +4559,10 @@ export interface components {
       content: string;
     };
     RenewResponse: {
-      /** Format: starts_with */
       certificatePem: string;
-      /** Format: starts_with */
       caPem: string;
       formerCas?: {
-        /** Format: starts_with */
         caPem: string;
-        /** Format: starts_with */
         crossPem: string;
       }[];
     };
@@ -14126,7 +14106,6 @@ export interface operations {
     requestBody: {
       content: {
         "application/json": {
-          /** Format: starts_with */
           csrPem: string;
           serverNames: string[];
           succession?: string;

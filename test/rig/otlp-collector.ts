@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 
-// The package generates this module from opentelemetry-proto, but exports only serialisers.
+// Generated from opentelemetry-proto. The latest versions of the package have no such decoder.
 const { collector } = createRequire(import.meta.url)(
   '@opentelemetry/otlp-transformer/build/src/generated/root.js',
 ).opentelemetry.proto;
