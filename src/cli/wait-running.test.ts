@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { formatProgress } from '../core/model/download-progress.ts';
 import { LogLines } from './output/progress.ts';
@@ -141,7 +142,7 @@ test('a log shows the summary only when it has changed', async () => {
   expect(heard).toEqual(['waiting: web 1/3\n', 'waiting: web 2/3\n']);
 });
 
-test('a log gets one line for each quarter of a download', () => {
+test('a log gets one line for each quarter of a download', async () => {
   const log = new PassThrough();
   let reason = '';
   const progress = new LogLines(log, () => ({
@@ -154,7 +155,8 @@ test('a log gets one line for each quarter of a download', () => {
     progress.changed();
   }
   progress.end();
-  expect(String(log.read()).match(/\S+(?= of)/g)).toEqual(['0', '12.5Mi', '25Mi', '37.5Mi']);
+  const lines = await text(log.end());
+  expect(lines.match(/\S+(?= of)/g)).toEqual(['0', '12.5Mi', '25Mi', '37.5Mi']);
 });
 
 test('a terminal shows a download in the bar, within its width', async () => {
