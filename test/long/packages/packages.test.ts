@@ -39,7 +39,13 @@ dpkg-deb -Znone --build /newer /newer.deb`;
 
 test('the .deb runs in a bare Debian, and no change of it touches an instance', async () => {
   const root = join(folder, 'debian');
-  const shell = await bootDebian(root, ['crun', 'dnsmasq-base', 'nftables', 'restic']);
+  const shell = await bootDebian(root, [
+    'crun',
+    'dnsmasq-base',
+    'libatomic1',
+    'nftables',
+    'restic',
+  ]);
   await copyFile(await buildPackage('deb', folder), join(root, 'tendril.deb'));
   await copyFile(upgrade, join(root, 'upgrade.tgz'));
   await writeFile(join(root, 'web.yaml'), SERVICE);
