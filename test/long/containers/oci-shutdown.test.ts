@@ -36,7 +36,7 @@ systemctl start tendril`;
 test('oci/graceful-shutdown', { timeout: 600_000 }, async () => {
   const root = await mkdtemp(join(tmpdir(), 'tendril-shutdown-'));
   onTestFinished(() => rm(root, { recursive: true }), 120_000);
-  const shell = await bootDebian(root);
+  const shell = await bootDebian(root, ['libatomic1']);
   await build({
     stdin: { contents: PROGRAM, resolveDir: 'src/adapters' },
     outfile: join(root, 'program.mjs'),

@@ -35,7 +35,7 @@ for (const port of [${PORTS.flaky}, ${PORTS.dying}]) {
 /** The orchestrator runs from /opt in the same container, which therefore needs no network. */
 async function startMachine() {
   const root = join(folder, 'debian');
-  const shell = await bootDebian(root, ['ca-certificates', 'curl', 'sudo']);
+  const shell = await bootDebian(root, ['ca-certificates', 'curl', 'libatomic1', 'sudo']);
   await rename(await buildPackage('tarball', folder), join(root, 'tendril.tgz'));
   await writeFile(join(root, 'servers.cjs'), SERVERS);
   // The system trusts the impostor's certificate, as it would one from a public CA.
@@ -87,6 +87,7 @@ test('one command installs and joins a site (install/verify-before-use)', async 
   const other = process.arch === 'x64' ? 'aarch64' : 'x86_64';
   expect(await withTool('uname', 'echo armv7l')).toContain('armv7l is not supported');
   expect(await withTool('uname', `echo ${other}`)).toContain('has no package for linux-');
+  expect(await withTool('ldconfig', 'true')).toContain('apt install libatomic1');
   expect(await withTool('cat', 'tr a b <$1')).toContain('the package has the wrong hash');
   expect(await failureOf(`${line} --name 'a b'`)).toContain('needs quoting');
   expect(await failureOf(via('dying'))).toMatch(/download stopped after \d{7,} of \d+ bytes/);

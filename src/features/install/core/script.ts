@@ -41,6 +41,8 @@ for word; do
 done
 [ -d /run/systemd/system ] || fail "this machine does not run systemd; see docs/how-to/installing.md"
 for tool in tar gzip flock; do has $tool || fail "$tool is not installed"; done
+PATH=$PATH:/sbin ldconfig -p | grep -qF libatomic.so.1 ||
+  fail "libatomic is not installed; on Debian and Ubuntu, run: apt install libatomic1"
 exec 9>/run/tendril-install.lock
 flock -n 9 || fail "another installation is running"
 refuse() { fail "Tendril is already installed ($1 exists); use tendril upgrade, or see docs/how-to/installing.md to remove it"; }
