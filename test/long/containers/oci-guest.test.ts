@@ -25,7 +25,7 @@ ln -s usr/bin usr/lib usr/lib64 . && ln -s usr/bin sbin && ln -s bin usr/sbin &&
 programs="$1 /lib/systemd/systemd $(which systemctl crun perl nft dnsmasq ip mount umount sh cp tar \
   rm sync script setpriv unshare nsenter chroot)"
 cp -L $programs /bin/busybox usr/bin
-cp -L --parents $(ldd $programs | grep -o '/[^ ]* (' | tr -d ' (' | sort -u) .
+cp -L --parents $(ldd $programs | grep -o '/[^ ]* (' | tr -d ' (' | sort -u) /etc/ld.so.cache .
 for name in $(busybox --list); do [ -e bin/$name ] || ln -s busybox bin/$name; done
 cp -r $kernel/all usr/lib/modules
 cp ../busybox.tar .
