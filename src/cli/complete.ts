@@ -126,13 +126,10 @@ async function ofArgument(
 }
 
 async function names(shell: Shell, command: Command, kind: KindName): Promise<string[]> {
-  // Avoid AbortSignal.any with AbortSignal.timeout, because Node 20 may garbage-collect the timeout
-  // before it fires.
-  const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(), PATIENCE_MS);
+  const timeout = AbortSignal.timeout(PATIENCE_MS);
   try {
     const target = await chooseTarget(shell, command.optsWithGlobals<ConnectionFlags>());
-    const client = new ApiClient(new ApiTransport(target, timeout.signal));
+    const client = new ApiClient(new ApiTransport(target, timeout));
     try {
       const { namespace } = client.transport;
       const source = await loadViewSource(kind);
@@ -148,7 +145,5 @@ async function names(shell: Shell, command: Command, kind: KindName): Promise<st
     // Offer no names if the orchestrator is unavailable, because an error message would garble the
     // user's prompt.
     return [];
-  } finally {
-    clearTimeout(timer);
   }
 }

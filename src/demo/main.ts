@@ -69,7 +69,6 @@ async function demonstrate(choice: Arguments): Promise<number> {
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => interrupt.abort());
-  // Not AbortSignal.any with AbortSignal.timeout: Node 20 may collect the timeout before it fires.
   let overdue = false;
   const bound = setTimeout(() => {
     overdue = true;

@@ -48,10 +48,8 @@ export function asRequest(listener: RequestListener): UpgradeListener {
 export function respondToUpgrade(listener: RequestListener): UpgradeListener {
   return (request, socket, head) => {
     if (head.length > 0) socket.unshift(head);
-    upgradedStreams.set(
-      request,
-      socket.on('error', () => undefined),
-    ); // `close` follows
+    socket.on('error', () => undefined); // `close` follows
+    upgradedStreams.set(request, socket);
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     try {

@@ -3,8 +3,7 @@
 import { type ApplyOutcome, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
-import type { ApplicationView } from '../core/view-schema.ts';
-import { applicationViewSchema } from '../core/view-schema.ts';
+import { type ApplicationView, applicationViewSchema } from '../core/view-schema.ts';
 
 export async function readApplication(client: ApiClient, name: string): Promise<ApplicationView> {
   return accept(applicationViewSchema, await client.transport.json('GET', pathOf(name)));

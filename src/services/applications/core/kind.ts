@@ -20,8 +20,7 @@ import { isServiceMember } from './member-requests.ts';
 import { APPLICATION_KIND } from './records.ts';
 import { type ApplicationSpec, applicationSchema, memberKindOf } from './schema.ts';
 import { resolveMembers } from './scoped-names.ts';
-import type { ApplicationView } from './view-schema.ts';
-import { applicationViewSchema } from './view-schema.ts';
+import { type ApplicationView, applicationViewSchema } from './view-schema.ts';
 import { applicationView, compareMembers, previewMembers } from './views.ts';
 
 export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {

@@ -39,7 +39,7 @@ const memberSchema = z.discriminatedUnion(
   `expected one of ${MEMBER_KINDS.map(({ kind }) => kind).join(', ')}`,
 ) as unknown as z.ZodMiniType<Resource>;
 
-export const applicationSpecSchema = z.strictObject({
+const applicationSpecSchema = z.strictObject({
   /** Lets the services run on different nodes. By default, they share one. */
   spread: z._default(z.boolean(), false),
   /** The defaults for `backup` in each service. */

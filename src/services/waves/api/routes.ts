@@ -8,9 +8,9 @@ import { outcomeSchema, readParamsSchema } from '../../../api/schemas.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import {
   findCertainVersion,
+  type RolloutView,
   rolloutListSchema,
   rolloutViewSchema,
 } from '../../../core/model/rollouts/view-schema.ts';

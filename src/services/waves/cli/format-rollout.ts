@@ -7,8 +7,11 @@ import { formatFields, formatSectionTable, section } from '../../../cli/output/f
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
-import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
-import { NOT_UPDATED } from '../../../core/model/rollouts/view-schema.ts';
+import {
+  NOT_UPDATED,
+  type RolloutSiteView,
+  type RolloutView,
+} from '../../../core/model/rollouts/view-schema.ts';
 import { shortCommitId } from '../../applications/core/commit.ts';
 
 const ROLLOUT_COLUMNS: readonly KindColumn<RolloutView>[] = [

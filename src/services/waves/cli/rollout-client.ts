@@ -5,8 +5,11 @@ import { outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import type { Reference } from '../../../cli/kinds.ts';
-import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
-import { rolloutListSchema, rolloutViewSchema } from '../../../core/model/rollouts/view-schema.ts';
+import {
+  type RolloutView,
+  rolloutListSchema,
+  rolloutViewSchema,
+} from '../../../core/model/rollouts/view-schema.ts';
 import type { RolloutAction } from '../core/requests.ts';
 
 export async function listRollouts(client: ApiClient): Promise<RolloutView[]> {

@@ -2,8 +2,11 @@
 
 import { must } from '../../../core/base/assert.ts';
 import type { Wave } from '../../../core/model/rollouts/policy.ts';
-import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
-import { NOT_UPDATED } from '../../../core/model/rollouts/view-schema.ts';
+import {
+  NOT_UPDATED,
+  type RolloutSiteView,
+  type RolloutView,
+} from '../../../core/model/rollouts/view-schema.ts';
 import { depthOfSite } from '../../../core/model/sites/site-path.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
