@@ -54,6 +54,7 @@ import {
   versionViewSchema,
   volumeViewSchema,
 } from '../core/model/views/views.ts';
+import { parseReleaseChoice, RELEASE_CHOICE_HINT } from '../releases/core/release-choice.ts';
 
 export function list<T extends z.core.$ZodType>(item: T) {
   return z.strictObject({ items: z.array(item) });
@@ -126,8 +127,16 @@ export const scaleBodySchema = z.strictObject({
   replicas: z.int().check(z.minimum(0), z.maximum(limits.replicas)),
 });
 export const rollbackBodySchema = z.strictObject({
-  /** The version to restore. The default is the last version that worked. */
-  to: z.optional(z.int().check(z.minimum(1))),
+  /**
+   * The release to restore: its number, the beginning of its commit, or a date or time at which it
+   * was in force. The default is the last release that worked.
+   */
+  to: z.optional(
+    z.union([
+      z.int().check(z.minimum(1)),
+      boundedString(64).check(z.refine((text) => !!parseReleaseChoice(text), RELEASE_CHOICE_HINT)),
+    ]),
+  ),
 });
 export const resolveQuerySchema = z.strictObject({
   /** The address of the user. */

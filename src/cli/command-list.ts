@@ -103,7 +103,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     name: 'history',
     group: 'Inspect:',
     summary: 'list recent versions of a service or application',
-    load: () => import('../services/rollouts/cli/history.ts'),
+    load: () => import('../releases/cli/history.ts'),
   },
   {
     name: 'resolve',
@@ -115,7 +115,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     name: 'rollback',
     group: 'Most used:',
     summary: 'roll a service or application back',
-    load: () => import('../services/rollouts/cli/rollback.ts'),
+    load: () => import('../releases/cli/rollback.ts'),
   },
   {
     name: 'rollout',

@@ -2,7 +2,8 @@
 
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
-import { applicationQueries } from '../services/applications/core/queries.ts';
+import { HistoryTable } from '../releases/core/history.ts';
+import { releaseQueries } from '../releases/core/queries.ts';
 import { AuthorityState } from '../services/authority/core/state.ts';
 import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/state.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
@@ -37,6 +38,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   exports: InheritedExport,
   formations: Formations,
   git: GitStatusTable,
+  histories: HistoryTable,
   images: ImageTable,
   installPackages: InstallPackages,
   links: InheritedLinks,
@@ -50,7 +52,6 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
 
 export const FEATURE_QUERIES: readonly StateQueries[] = [
   alertQueries,
-  applicationQueries,
   artifactQueries,
   certificateQueries,
   enrolmentQueries,
@@ -59,5 +60,6 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   imageQueries,
   installQueries,
   recoveryQueries,
+  releaseQueries,
   taskQueries,
 ];

@@ -2,7 +2,7 @@
  * Converts a snapshot of data format 4 and the entries after it to today's state, without any I/O.
  * Today's `apply` replays the entries, and this file corrects what it does differently.
  */
-import { apply } from '../core/orchestrator/state/apply.ts';
+
 import { Changes } from '../core/orchestrator/state/changes.ts';
 import { decodeCommand } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
@@ -15,6 +15,7 @@ import { releaseRecord } from '../data/core/removed-children.ts';
 import { ownerOfService } from '../data/core/volumes.ts';
 import { ReplicaOrder } from './copy-order.ts';
 import { convertData, type Format4Data } from './format-4-data.ts';
+import { ReleaseReplay } from './format-4-releases.ts';
 
 /**
  * A replay revises other assignments than the original run did, so it may end below the version of
@@ -31,15 +32,17 @@ export function convertState(
   const state = new OrchestratorState(hash);
   if (snapshot) state.restore({ ...snapshot, data: convertData(snapshot) });
   const order = new ReplicaOrder(state, snapshot?.volumes ?? []);
+  const releases = new ReleaseReplay(state);
   let lastMs = 0;
   for (const entry of entries) {
     const logged = decodeCommand(entry);
-    order.entryApplied(apply(state, logged));
+    order.entryApplied(releases.apply(logged));
     // Every removal of a child gave its data up, with or without `acceptsLoss`.
     for (const record of state.volumes.detached())
       releaseRecord(state, record, new Changes(undefined, undefined));
     lastMs = logged.atMs;
   }
+  releases.finish(Math.max(lastMs, state.lastDatedMs ?? 0));
   splitHostFolders(state);
   order.renumber();
   declarePolicies(state);

@@ -1,7 +1,9 @@
 /** Routes of services, in addition to those of all resources (resources.ts). */
+
 import { CodedError } from '../../core/model/errors.ts';
 import type { RequestOutcome } from '../../core/model/requests.ts';
 import { serviceUsersViewSchema } from '../../core/model/spec/self-organising.ts';
+import { parseReleaseChoice } from '../../releases/core/release-choice.ts';
 import { type Api, submit } from '../context.ts';
 import {
   outcomeSchema,
@@ -75,7 +77,7 @@ function versionRoutes(api: Api): void {
       submit(request, {
         type: 'rollbackService',
         name: request.backend.serviceNames.keyOf(request.params.name),
-        to: request.body.to,
+        to: parseReleaseChoice(request.body.to),
       }),
   );
 

@@ -165,7 +165,7 @@ export class ApiClient {
   }
 
   /** Rolls a service back to version `to` or, by default, to the last version that worked. */
-  rollback(service: string, to?: number): Promise<ApplyOutcome> {
+  rollback(service: string, to?: number | string): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/rollback`, { to });
   }
 

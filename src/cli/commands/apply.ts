@@ -175,9 +175,11 @@ async function findUpdated(
   const services = await unlessForbidden(client.services(), []);
   return services
     .filter(({ application = '' }) => !applications.includes(application))
-    .flatMap(({ generation, name, spec }) => {
+    .flatMap(({ name, revisedAtMs, spec }) => {
       const earlier = before.get(name);
-      return earlier && generation > earlier.generation && isEqual(spec, earlier.spec) ? name : [];
+      return earlier && revisedAtMs !== earlier.revisedAtMs && isEqual(spec, earlier.spec)
+        ? name
+        : [];
     });
 }
 

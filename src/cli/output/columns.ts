@@ -20,11 +20,10 @@ import type {
   InstanceView,
   ResourceView,
   TokenView,
-  VersionView,
   VolumeView,
 } from '../../core/model/views/views.ts';
 import { printable } from '../shell.ts';
-import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
+import { formatEndpoint, locateInstance } from '../texts/services.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
@@ -135,33 +134,6 @@ export const chosenInstanceColumns: readonly Column<ChosenInstance>[] = [
   { head: 'PORT', cell: (view) => String(view.port) },
   { head: 'WHY', cell: (view) => view.why },
 ];
-
-/** The last column is truncated so that a row fits into 80 characters. */
-const VERSION_CHANGE_SHOWN = 50;
-
-export const versionColumns: readonly Column<VersionView>[] = [
-  { head: 'VERSION', cell: (view) => String(view.generation) },
-  {
-    head: 'PARENT',
-    isNeededBy: ({ generation, parentVersion = generation }) => parentVersion !== generation,
-    cell: ({ parentVersion }) => String(parentVersion ?? ''),
-  },
-  { head: 'STATE', cell: versionCell },
-  { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
-  {
-    head: 'CHANGE',
-    cell: ({ change, reason: problem }, context) =>
-      reason([change, problem].filter(Boolean).join('; '), {
-        ...context,
-        reasonLength: VERSION_CHANGE_SHOWN,
-      }),
-  },
-];
-
-function versionCell(view: VersionView): string | Toned {
-  const { text, tone } = versionState(view);
-  return tone === null ? text : { text, tone };
-}
 
 function readiness({ ready, state }: InstanceView): string | Toned {
   if (state !== 'RUNNING' && state !== 'MIGRATING') return '';

@@ -6,7 +6,8 @@ import { parentKey, splitServiceKey } from '../../core/base/parent-key.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { OpenPort } from '../../core/model/spec/publish.ts';
-import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
+import type { HistoryRow } from '../../core/model/views/history-row.ts';
+import type { InstanceView, ServiceView } from '../../core/model/views/views.ts';
 
 /**
  * Whether an event's subject is the service or one of its instances. Instances that no longer exist
@@ -60,15 +61,32 @@ export function locateInstance({ child, node }: Pick<InstanceView, 'child' | 'no
   return { site: node.slice(0, Math.max(slash, 0)), node: node.slice(slash + 1) };
 }
 
-export function versionState({ isPresent, outcome }: Pick<VersionView, 'isPresent' | 'outcome'>): {
+/** The state of a row in a history. `isPresent` marks the last one. */
+export function versionState({
+  cause,
+  isPresent,
+  isRejected,
+  outcome,
+}: HistoryRow & { readonly isPresent?: boolean }): {
   readonly text: string;
   readonly tone: 'good' | 'warn' | 'bad' | null;
 } {
   if (outcome === 'failed') return { text: 'failed', tone: 'bad' };
-  if (!isPresent) return { text: outcome === 'worked' ? 'worked' : 'incomplete', tone: null };
-  return outcome === 'worked'
-    ? { text: 'current', tone: 'good' }
-    : { text: 'updating', tone: 'warn' };
+  if (isPresent)
+    return outcome === 'worked'
+      ? { text: 'current', tone: 'good' }
+      : { text: 'updating', tone: 'warn' };
+  if (isRejected && cause === 'apply') return { text: 'rejected', tone: null };
+  if (outcome === 'worked') return { text: 'worked', tone: null };
+  return { text: cause === 'apply' ? 'incomplete' : 'superseded', tone: null };
+}
+
+/** How a row of a history came about, such as `rollback to version 2`. */
+export function describeCause({ cause, sameAs, setting }: HistoryRow): string {
+  if (cause === 'apply') return 'applied';
+  if (cause === 'restart') return 'restarted';
+  if (cause === 'settings') return `changed ${setting}`;
+  return `${cause === 'failure' ? 'automatic ' : ''}rollback to version ${sameAs}`;
 }
 
 export function formatEndpoint({ address, port }: { address: string; port: number }): string {

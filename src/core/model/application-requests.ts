@@ -24,6 +24,9 @@ export interface GitCommit {
   readonly subject: string;
 }
 
+/** A release by its number, by the beginning of its commit, or by a time at which it was in force. */
+export type ReleaseChoice = number | { readonly commit: string } | { readonly atMs: number };
+
 /** The source of a per-site project, as a version of its application stores it. */
 export interface StoredProject {
   /** The source and the keys of its secret as JSON, sealed with the key of the voters. */
@@ -57,7 +60,7 @@ export type ApplicationRequest =
   | {
       readonly type: 'rollbackApplication';
       readonly name: string;
-      readonly to?: number | undefined;
+      readonly to?: ReleaseChoice | undefined;
     }
   /** Deletes all members. Volumes stay. */
   | { readonly type: 'deleteApplication'; readonly name: string }

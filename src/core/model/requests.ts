@@ -1,7 +1,7 @@
 /** The requests that change the state of an orchestrator, as its state machine receives them. */
 
 import type { FeatureRequest } from '../../features/requests.ts';
-import type { ApplicationRequest } from './application-requests.ts';
+import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { LinkSettings } from './messages/link-settings.ts';
@@ -53,7 +53,11 @@ export type ClientRequest =
    */
   | { readonly type: 'wakeService'; readonly name: string; readonly near: Position | null }
   /** Rolls back to version `to`, or by default to the last version that worked. */
-  | { readonly type: 'rollbackService'; readonly name: string; readonly to?: number | undefined }
+  | {
+      readonly type: 'rollbackService';
+      readonly name: string;
+      readonly to?: ReleaseChoice | undefined;
+    }
   /** Replaces all instances by new ones with the same spec. */
   | { readonly type: 'restartService'; readonly name: string }
   /** Ends the programs of a service, and keeps its instances in place. */

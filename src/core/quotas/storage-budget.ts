@@ -8,8 +8,10 @@
  *  - state/room-for-repairs: Only rollbacks, and changes that do not enlarge what they replace, may
  *    use the last quarter of these limits (ADR 0131).
  */
+import { HistoryTable, keyOfSubject, storedSizeOfHistory } from '../../releases/core/history.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
+import { splitServiceKey } from '../base/parent-key.ts';
 import { REFERENCE_FIELDS } from '../kinds/references.ts';
 import { jsonSizeOf } from '../model/messages/json-size.ts';
 import type { RequestRefusal } from '../model/requests.ts';
@@ -68,6 +70,8 @@ export class StorageBudget {
     for (const kind of Object.keys(REFERENCE_FIELDS))
       for (const record of this.#state.resourcesOf(kind))
         count(record.name, storedSizeOfResource(record));
+    for (const [subject, history] of this.#state.part(HistoryTable).bySubject)
+      count(splitServiceKey(keyOfSubject(subject)).name, storedSizeOfHistory(history));
     return used;
   }
 }

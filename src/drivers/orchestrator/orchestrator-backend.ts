@@ -170,7 +170,8 @@ export class OrchestratorBackend {
 
   versions(name: string): readonly VersionView[] | null {
     const service = this.#state.services.get(name);
-    return service ? versionViews(service) : null;
+    const { clock, driver } = this.#components;
+    return service ? versionViews(service, driver.core.viewContext(clock.nowMs())) : null;
   }
 
   usersOf(service: string): ServiceUsersView | null {

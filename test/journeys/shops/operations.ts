@@ -276,7 +276,7 @@ async function rollBack(journey: Journey, service: ShopService): Promise<void> {
   const { application, chain } = journey;
   const versions = await chain.list<VersionView>(`services/${service}/versions`);
   const worked = versions.filter(({ outcome }) => outcome === 'worked');
-  const releaseOf = ({ spec }: VersionView) => Number(spec.env.RELEASE);
+  const releaseOf = ({ spec }: VersionView) => Number(spec?.env.RELEASE);
   const earlier = worked.findLast((one) => releaseOf(one) !== application.wanted[service]);
   const target = must(earlier ?? worked.at(-1), `a version of ${service} that worked`);
   permitReplacement(journey, service);

@@ -1,10 +1,11 @@
 /** The buttons that change a service. */
+
 import { useState } from 'preact/hooks';
-import { versionState } from '../../../src/cli/texts/services.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { operate, rollBack, scale, steerRollout } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';
+import { RollbackButton } from './rollback-dialog.tsx';
 
 interface ServiceActionsProps {
   readonly service: ServiceView;
@@ -15,7 +16,7 @@ interface ServiceActionsProps {
 export function ServiceActions({ service, versions }: ServiceActionsProps) {
   const { name, isCanaryReady, spec } = service;
   const { replicas } = spec;
-  const earlier = versions.filter(({ isPresent }) => !isPresent).toReversed();
+  const history = versions.map((one) => ({ ...one, version: one.generation }));
   const lifecycle = <LifecycleButtons name={name} isStopped={service.phase === 'STOPPED'} />;
   // A site can operate a service of its parent, but cannot change it.
   if (service.owner === 'parent') return lifecycle;
@@ -38,11 +39,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
         </DialogButton>
       )}
       {lifecycle}
-      {!isMember && earlier.length > 0 && (
-        <DialogButton label="Roll back">
-          {(close) => <RollbackDialog name={name} earlier={earlier} onClose={close} />}
-        </DialogButton>
-      )}
+      {!isMember && <RollbackButton name={name} history={history} actionFor={rollBack} />}
       {!isMember && <ApplyButton needs="services.write" service={service} />}
     </>
   );
@@ -112,33 +109,6 @@ function ScaleDialog({ name, replicas, onClose }: ScaleDialogProps) {
         />
       </label>
       <p class="muted">0 stops all instances and keeps the service.</p>
-    </ActionDialog>
-  );
-}
-
-interface RollbackDialogProps extends Closable {
-  readonly name: string;
-  /** Newest first. */
-  readonly earlier: readonly VersionView[];
-}
-
-function RollbackDialog({ name, earlier, onClose }: RollbackDialogProps) {
-  const suggested = earlier.find(({ outcome }) => outcome === 'worked') ?? earlier[0];
-  const [to, setTo] = useState(suggested?.generation ?? 1);
-  return (
-    <ActionDialog verb="Roll back" subject={name} action={rollBack(name, to)} onClose={onClose}>
-      <label>
-        Version
-        <select autofocus value={to} onChange={(event) => setTo(Number(event.currentTarget.value))}>
-          {earlier.map((version) => (
-            <option key={version.generation} value={version.generation}>
-              {version.generation}, {versionState(version).text}
-              {version.change && `: ${version.change}`}
-            </option>
-          ))}
-        </select>
-      </label>
-      <p class="muted">Instances that already run this version are not replaced.</p>
     </ActionDialog>
   );
 }

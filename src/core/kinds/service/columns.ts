@@ -20,7 +20,7 @@ export const serviceColumns: readonly KindColumn<ServiceView>[] = [
     wide: true,
     value: ({ spec }) => ({ bytes: spec.resources.memory ?? DEFAULT_MEMORY_BYTES }),
   },
-  { head: 'GENERATION', wide: true, value: ({ generation }) => String(generation) },
+  { head: 'VERSION', wide: true, value: ({ generation }) => String(generation) },
   { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
   { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
   { head: 'REASON', value: ({ reason }) => ({ reason }) },

@@ -18,6 +18,7 @@
 
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
+import { commitSchema } from '../../../services/applications/core/commit.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -122,6 +123,8 @@ export const instanceReportSchema = z.strictObject({
    * The instance's most recent failure, which is still reported after the instance has restarted.
    */
   lastFailure: z.optional(failureSchema),
+  /** Set by a cluster: the oldest release that it runs for this assignment. */
+  release: z.optional(version),
   /** The variant that the node has chosen. */
   variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. */
@@ -194,9 +197,16 @@ export const instanceReportSchema = z.strictObject({
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
   /**
    * Set while a site runs an earlier program, because this version of the assignment has failed.
-   * `to` is the version that runs instead, if the site still knows its number.
+   * `to` is the generation that runs instead, and `releases` has the numbers that users know.
    */
-  rolledBack: z.optional(z.strictObject({ version, to: z.optional(version), reason })),
+  rolledBack: z.optional(
+    z.strictObject({
+      version,
+      to: z.optional(version),
+      releases: z.optional(z.strictObject({ from: version, to: version })),
+      reason,
+    }),
+  ),
   /**
    * Set by a cluster if an instance that it runs for this assignment does not serve. `isPartial`
    * means that another one does. A node sets it while a dependency is missing or has failed.
@@ -264,7 +274,11 @@ export const assignmentSchema = z.strictObject({
    * replacement box may therefore restore data that this program rejects (ADR 0151).
    */
   mayHaveNewerData: z.optional(z.literal(true)),
-  /** For a cluster: the version of the service. */
+  /** The number of the release (releases/one-number). */
+  release: z.optional(version),
+  /** For a cluster: the commit from which the release was applied. */
+  commit: z.optional(commitSchema),
+  /** For a cluster: the sender's generation of the service. */
   version: z.optional(version),
   /**
    * For a cluster: with `held` it only stages the version, and with `now` it activates the version

@@ -24,7 +24,10 @@ const overviewServiceSchema = z.strictObject({
   name: fullNameSchema,
   /** How many levels above the site the service was declared. */
   level: count,
+  /** The running generation, as the orchestrator that has declared the service numbers it. */
   version: z.nullable(count),
+  /** The running release. Null if no program has started, and absent if it predates protocol 2. */
+  release: z.optional(z.nullable(count)),
   state,
   ready: count,
   wanted: count,

@@ -16,6 +16,7 @@ import { backupStatusSchema, undoSnapshotSchema } from '../messages/volume-ids.t
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
+import { historyRowSchema } from './history-row.ts';
 import { identifierSchema } from './identifier.ts';
 import { trafficSchema } from './link-traffic.ts';
 import { groupViewSchema } from './replicas.ts';
@@ -50,8 +51,10 @@ export const serviceViewSchema = z.strictObject({
   level: z.optional(z.int().check(z.minimum(1), z.maximum(99))),
   /** The application that owns the service. */
   application: z.optional(identifierSchema),
-  /** A counter that increases with each change of the spec. */
+  /** The number of the release that the service should run. A rollback lowers it. */
   generation: z.int(),
+  /** When a release, a setting or a restart last changed the service's program. */
+  revisedAtMs: z.optional(z.number()),
   phase: z.enum(SERVICE_PHASES),
   /** Why the observed state differs from the desired state. Empty if they match. */
   reason: z.string(),
@@ -95,24 +98,20 @@ export const chosenInstanceSchema = z.strictObject({
 });
 export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
 
-/** An entry in the version history of a service. */
+/** A row in the history of a service. */
 export const versionViewSchema = z.strictObject({
+  /** The number of the release. */
   generation: z.int(),
-  /** At a site: the number under which the parent lists the same program, if it is known. */
-  parentVersion: z.optional(z.int()),
-  createdAtMs: z.number(),
-  /**
-   * `open` means that the update is in progress, or was superseded by a newer one before it
-   * completed.
-   */
-  outcome: z.enum(['open', 'worked', 'failed']),
+  ...historyRowSchema.shape,
   isPresent: z.boolean(),
-  /** How the version differs from the previous one, or why it was created. */
+  /** How the release differs from the previous one, or why the row was added. */
   change: z.string(),
-  /** Why the version failed. Empty if it has not failed. */
+  /** Why the change has failed. Empty if it has not. */
   reason: z.string(),
-  spec: shownSpecSchema,
+  /** Absent if the spec is no longer stored. */
+  spec: z.optional(shownSpecSchema),
 });
+
 export type VersionView = z.output<typeof versionViewSchema>;
 
 /** Why an instance was not placed on a child. */
@@ -133,6 +132,7 @@ export const instanceViewSchema = z.strictObject({
    * parent.
    */
   assignment: z.optional(z.string()),
+  /** The number of the release that the instance runs. */
   generation: z.int(),
   state: z.enum(INSTANCE_STATES),
   reason: z.string(),

@@ -13,6 +13,8 @@
  *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */
 
+import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
+import { findServiceReturns } from '../../../releases/core/rollbacks.ts';
 import {
   historyOf,
   isSameResource,
@@ -20,9 +22,7 @@ import {
 } from '../../../services/applications/core/records.ts';
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
 import { replicasAfter } from '../../../services/reconcile/core/service-requests.ts';
-import { rollbackTarget } from '../../../services/rollouts/core/release-requests.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
-import { specOf } from '../../../services/rollouts/core/versions.ts';
 import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import { findStartingRequests } from '../../../services/waves/core/requests.ts';
 import {
@@ -91,17 +91,25 @@ export function listHostPermissions(principal: Principal, scope?: Scope): Permis
   return ALL_HOST_PERMISSIONS.filter((permission) => isAllowed(principal, permission, scope));
 }
 
-function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {
+function hostUsersOf(
+  state: OrchestratorState,
+  request: ClientRequest | ServiceReturn,
+): readonly HostUser[] {
   switch (request.type) {
     case 'applyService':
       return [{ ...ofSpec(request.name, request.spec), isNew: true }, ...ofWidened(state, request)];
     case 'scaleService':
     case 'restartService':
-    case 'startService':
-    case 'rollbackService': {
+    case 'startService': {
       const service = state.services.get(request.name);
-      return service ? ofRelease(state, service, request) : [];
+      return service ? ofRelease(service, request) : [];
     }
+    case 'rollbackService':
+      return findServiceReturns(state, `service/${request.name}`, request.to).map(
+        ({ name, spec }) => ofSpec(name, spec),
+      );
+    case 'serviceReturn':
+      return [ofSpec(request.name, request.spec)];
     case 'applyApplication':
       return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
     case 'rollbackApplication':
@@ -157,7 +165,7 @@ function maximumOf({ autoscale, selfOrganising }: ServiceSpec): number {
 function ofSourceApplication(
   state: OrchestratorState,
   sender: Principal,
-  request: ClientRequest,
+  request: ClientRequest | ServiceReturn,
 ): HostUser[] {
   switch (request.type) {
     case 'steerRollout':
@@ -188,9 +196,8 @@ function ofSourceApplication(
 }
 
 function ofRelease(
-  state: OrchestratorState,
   service: ServiceRecord,
-  request: RequestOf<'scaleService' | 'restartService' | 'startService' | 'rollbackService'>,
+  request: RequestOf<'scaleService' | 'restartService' | 'startService'>,
 ): HostUser[] {
   // Scaling down starts nothing, so it needs no permission for host access
   // (host-access/stopping-is-allowed).
@@ -198,10 +205,7 @@ function ofRelease(
   // Rollout commands count as a start too, but do not end a stop.
   const outlastsFailure =
     request.type === 'scaleService' || (request.type === 'startService' && stopOf(service));
-  if (outlastsFailure) return [ofService(service), ...findFallbacks(service)];
-  if (request.type !== 'rollbackService') return [ofService(service)];
-  const version = rollbackTarget(state, service, request.to);
-  return version ? [ofSpec(service.key, specOf(service, version))] : [];
+  return [ofService(service), ...(outlastsFailure ? findFallbacks(service) : [])];
 }
 
 /**
@@ -256,7 +260,10 @@ function ofResource(
 }
 
 /** The configs, secrets and artifacts whose contents the request may change, as `Config/web`. */
-function contentsChangedBy(state: OrchestratorState, request: ClientRequest): string[] {
+function contentsChangedBy(
+  state: OrchestratorState,
+  request: ClientRequest | ServiceReturn,
+): string[] {
   switch (request.type) {
     case 'applyApplication':
     case 'rollbackApplication':

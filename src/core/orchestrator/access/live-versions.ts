@@ -6,6 +6,7 @@
  *    exceptions, such as an administrator's pin.
  */
 
+import type { HistoryEntry } from '../../../releases/core/history.ts';
 import {
   describeMember,
   idOfMember,
@@ -14,7 +15,6 @@ import {
 } from '../../../services/applications/core/member-requests.ts';
 import {
   APPLICATION_KIND,
-  type ApplicationVersion,
   historyOf,
   isSameResource,
   readMembers,
@@ -82,7 +82,7 @@ export function asEarlier(user: HostUser): HostUser {
 export function reachesPrivilegedReader(
   state: OrchestratorState,
   application: string,
-  target: ApplicationVersion,
+  target: HistoryEntry,
   members: readonly MemberRequest[],
 ): boolean {
   const changed = members

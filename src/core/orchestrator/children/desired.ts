@@ -6,6 +6,8 @@
 
 import { backupOrdersFor } from '../../../data/core/backup-orders.ts';
 import { knownVolumesOf } from '../../../data/core/known-data.ts';
+import { subjectOf } from '../../../releases/core/history.ts';
+import { commitOfRelease, releaseOfInstance } from '../../../releases/core/numbers.ts';
 import { isReturning } from '../../../services/conditions/core/excuses.ts';
 import { withPortsOfChild } from '../../../services/connections/core/serving-ports.ts';
 import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
@@ -67,6 +69,8 @@ export function assignmentFor(
   const knownVolumes = knownVolumesOf(state, instance);
   const backup = backupOrdersFor(state, instance);
   const stop = stopOf(service);
+  const release = releaseOfInstance(state, instance);
+  const commit = isCluster && commitOfRelease(state, subjectOf(service), release);
   return {
     id: instance.id,
     service: service.service,
@@ -79,6 +83,8 @@ export function assignmentFor(
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
     ...(!isCluster && mayFindNewerData(state, service, instance) && { isFallback: true as const }),
+    ...(release > 0 && { release }),
+    ...(commit && { commit }),
     ...(knownVolumes && { knownVolumes }),
     ...(backup && { backup }),
     ...(stop && { stop }),

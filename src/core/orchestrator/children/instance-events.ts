@@ -1,12 +1,12 @@
 /** Creates the events of an instance: that it runs, has failed or has to stop, and why. */
 
+import { findRevisionOf } from '../../../releases/core/numbers.ts';
 import {
   describePreemption,
   eventsOfPreemption,
   preemptionOf,
 } from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
-import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
@@ -52,7 +52,7 @@ function stopCause(
         return drain || 'its node or site no longer needs an instance';
       return withActor(`the service was scaled to ${service.replicas}`, service.scaledBy);
     case 'updating':
-      return withActor(updateCause(service), service.updatedBy);
+      return withActor(updateCause(state, service), service.updatedBy);
     case 'migrating':
       return (!instance.move && drain) || withActor('it was migrated', instance.move?.actor);
     case 'replaced':
@@ -60,7 +60,7 @@ function stopCause(
     case 'surplus':
       // This is the new instance of an update that failed, or that a later version superseded.
       if (instance.replaces !== null && instance.generation !== service.generation)
-        return withActor(updateCause(service), service.updatedBy);
+        return withActor(updateCause(state, service), service.updatedBy);
       return NOT_NEEDED;
     case 'deleting':
       return NOT_NEEDED;
@@ -71,12 +71,12 @@ function stopCause(
   }
 }
 
-function updateCause(service: ServiceRecord): string {
-  const { cause, sameAs } = currentVersion(service) ?? {};
+function updateCause(state: OrchestratorState, service: ServiceRecord): string {
+  const { cause, setting, version } = findRevisionOf(state, service, service.generation) ?? {};
   if (service.restartedAt === service.generation) return 'the service was restarted';
-  if (cause === 'rollback') return `rollback to version ${sameAs}`;
-  if (cause === 'failure') return `an update failed, rollback to version ${sameAs}`;
-  return `update to version ${service.generation}`;
+  if (cause === 'rollback') return `rollback to version ${version}`;
+  if (cause === 'failure') return `an update failed, rollback to version ${version}`;
+  return setting ? `change of ${setting}` : `update to version ${version}`;
 }
 
 /**

@@ -6,6 +6,7 @@
 
 import { WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import type { FeatureStatus } from '../../../features/messages.ts';
+import { oldestRunningRelease } from '../../../releases/core/running.ts';
 import { reportTrial } from '../../../services/applications/core/site-releases.ts';
 import { reportScaling } from '../../../services/autoscaling/core/scaling-views.ts';
 import { isDeferred, isSuspect } from '../../../services/conditions/core/excuses.ts';
@@ -277,6 +278,7 @@ export class ClusterStatus {
       ...report,
       ...(report.state === 'REFUSED' &&
         copies.some(({ lost }) => lost) && { hasLostNode: true as const }),
+      release: oldestRunningRelease(copies, context) ?? undefined,
       ...reportProblem(copies, context),
       ...reportTrial(service, assignment, report, context),
       ...slot,

@@ -6,6 +6,8 @@
 
 import { recordVolumes } from '../../../data/core/reports.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
+import { followPlaces } from '../../../releases/core/places.ts';
+import { followRevisions } from '../../../releases/core/revisions.ts';
 import { shareManualRollback } from '../../../services/applications/core/trials.ts';
 import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
@@ -52,7 +54,9 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   if (!request) noteDate(state, atMs); // a repeated request has to change nothing
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
+  followRevisions(state, atMs, changes);
   followRollouts(state, atMs, changes);
+  followPlaces(state, changes);
   followTraces(state, command, atMs, changes);
   for (const child of changes.reassignedChildren) {
     const member = state.children.get(child);

@@ -5,6 +5,7 @@
 
 import type { HostAccess } from '../../access/host-access.ts';
 import type { Scope } from '../../access/principal.ts';
+import type { MemberRequest } from '../../model/application-requests.ts';
 import type { HttpChallenge } from '../../model/messages/publication.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
@@ -22,6 +23,8 @@ export interface StateQueries {
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
+  /** Whether the member of a release needs an image that this orchestrator no longer has. */
+  lacksImage?(state: OrchestratorState, member: MemberRequest): boolean;
   /** The images that exist only here, which a backup includes in this order while it has space. */
   pushedImages?(state: OrchestratorState): readonly { name: string; folders: BlobReference[] }[];
   /** The members of this orchestrator's own formation, and of the clusters that it has formed. */

@@ -396,6 +396,8 @@ export interface InstanceRecord {
    * other sites (values/affected-sites-only) or returned to it (halts/outlast-a-failure).
    */
   sentGeneration?: number | undefined;
+  /** For an instance on a cluster: the release that the cluster is sent. */
+  release?: number | undefined;
   /** The recent generations that the instance has skipped, because its site was unavailable. */
   skippedGenerations?: readonly number[] | undefined;
   /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */

@@ -2,6 +2,8 @@
 
 import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
+import { releaseOfInstance } from '../../../releases/core/numbers.ts';
+import { runningReleaseOf } from '../../../releases/core/running.ts';
 import { explainFault } from '../../../services/conditions/core/steering.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
@@ -144,10 +146,10 @@ export function stateOf(
   const waits = successor.child === null ? waitingReason(successor, context) : '';
   // An update is not a migration: the successor often starts on the same node.
   const isUpdate = successor.generation !== instance.generation && instance.move === null;
-  const next = isUpdate ? `${successor.id} (version ${successor.generation})` : successor.id;
+  const version = isUpdate ? ` (version ${releaseOfInstance(state, successor)})` : '';
   return {
     state: isUpdate ? 'RUNNING' : 'MIGRATING',
-    reason: `${next} takes over${waits === '' ? '' : `, but cannot be placed: ${waits}`}`,
+    reason: `${successor.id}${version} takes over${waits === '' ? '' : `, but cannot be placed: ${waits}`}`,
   };
 }
 
@@ -194,7 +196,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     id: instance.id,
     service: instance.service,
     assignment: assignmentIdOf(instance.id),
-    generation: rollback?.to ?? instance.generation,
+    generation: runningReleaseOf(instance, context),
     state,
     reason: reason || (rollback ? describeRollback(rollback) : ''),
     child: instance.child,

@@ -15,6 +15,7 @@ import { offlineForMs } from '../../../core/orchestrator/children/failure-detect
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findRevisionOf } from '../../../releases/core/numbers.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
 import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
@@ -176,7 +177,7 @@ function findFailedUpdate(
   { nowMs, state }: ViewContext,
 ): Finding | null {
   const type = 'UpdateFailed';
-  const { key, owner, parentVersion, rejected, versions } = service;
+  const { key, owner, rejected, versions } = service;
   // A site that rolls back by itself raises its own alert.
   const needsOperator = isRollbackManual(service) || isInWaves(state, service);
   const halt = needsOperator ? storedHaltOf(state, service, state.instancesOf(key)) : '';
@@ -188,15 +189,16 @@ function findFailedUpdate(
   }
   const failed = versions?.findLast(({ outcome }) => outcome === 'failed');
   if (!failed) return null;
-  const rolledBack = (version: number | undefined, delayMs: number) =>
-    ({ type, delayMs, reason: `version ${version} was rolled back: ${failed.reason}` }) as const;
-  if (rejected?.generation === failed.generation)
-    return rolledBack(parentVersion, SITE_ROLLBACK_MS);
+  const { setting, version } = findRevisionOf(state, service, failed.generation) ?? {};
+  const what = setting ? `the change of ${setting}` : `version ${version}`;
+  const rolledBack = (delayMs: number) =>
+    ({ type, delayMs, reason: `${what} was rolled back: ${failed.reason}` }) as const;
+  if (rejected?.generation === failed.generation) return rolledBack(SITE_ROLLBACK_MS);
   const current = currentVersion(service);
   // The rollback lies in the future if the clock was ahead at the time.
   const isRecent =
     current?.cause === 'failure' && Math.abs(nowMs - current.createdAtMs) < ROLLBACK_SHOWN_MS;
-  return owner === 'user' && isRecent ? rolledBack(failed.generation, 0) : null;
+  return owner === 'user' && isRecent ? rolledBack(0) : null;
 }
 
 function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): Symptom[] {

@@ -28,16 +28,17 @@ export function findDrift(state: OrchestratorState, { applied, name }: GitSource
   const changed = `version ${current.version} was applied by ${current.author ?? 'a rollback'}`;
   if (state.resource(APPLICATION_KIND, name)?.createdAtMs !== applied.applicationCreatedAtMs)
     return { reason: changed, isRevertible: true };
-  const own = history.find(({ version }) => version === applied.version);
+  const at = history.findIndex(({ version }) => version === applied.version);
+  const own = history[at];
   // The history no longer says whether the commit has worked.
   if (!own) return { reason: changed };
   const isSame = own === current || hasSameMembers(own, current);
   if (isSame && current.outcome !== 'failed') return findScaled(state, name);
   if (own.outcome === 'failed')
     return { reason: `version ${own.version} failed: ${own.reason}`, isRolledBack: true };
-  const rollback = history.findLast(
-    (one) => one.version > own.version && one.cause !== 'apply' && !hasSameMembers(own, one),
-  );
+  const rollback = history
+    .slice(at)
+    .findLast((one) => one.cause !== 'apply' && !hasSameMembers(own, one));
   if (!rollback) return { reason: changed, isRevertible: !isSame };
   const reason = `${rollback.author ?? 'a failed update'} rolled back to version ${rollback.sameAs}`;
   return { reason, isRolledBack: true };

@@ -6,11 +6,12 @@
  *    nothing.
  */
 
-import { DEFAULT_NAMESPACE } from '../../../core/base/namespaces.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
+import { imagesOf, programOfMember } from './image-uses.ts';
 import { repositoryOf } from './names.ts';
 
 export interface ImagePlatform {
@@ -108,6 +109,11 @@ export class ImageTable implements StatePart {
 }
 
 export const imageQueries: StateQueries = {
+  lacksImage(state, member) {
+    const program = programOfMember(member);
+    const images = program ? imagesOf(program, namespaceOf(member.name)) : [];
+    return images.some((id) => !state.part(ImageTable).get(id));
+  },
   pushedImages: (state) =>
     state
       .part(ImageTable)

@@ -12,12 +12,9 @@ import { patchedSpecsOf } from '../../../core/model/spec/site-table-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { declaredPrograms, featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { entriesWithFiles, HistoryTable } from '../../../releases/core/history.ts';
 import { isResourceMember } from '../../../services/applications/core/member-requests.ts';
-import {
-  APPLICATION_KIND,
-  historyOf,
-  readMembers,
-} from '../../../services/applications/core/records.ts';
+import { readMembers } from '../../../services/applications/core/records.ts';
 import { keptSpecsOf, neededSpecsOf } from '../../../services/rollouts/core/kept-specs.ts';
 import { pathOfChild, specForChild } from '../../../services/values/core/child-specs.ts';
 import { type DeclaredTask, workOf } from '../../tasks/core/task.ts';
@@ -66,8 +63,8 @@ export function findImageUsers(state: OrchestratorState): Map<string, Set<string
     for (const spec of keptSpecsOf(state, service)) add(service.service, spec);
   for (const { name, spec } of declaredPrograms(state)) add(name, spec, namespaceOf(name));
   for (const { program } of state.part(TaskQueue).works()) add('a run', program);
-  for (const { name } of state.resourcesOf(APPLICATION_KIND))
-    for (const member of historyOf(state, name).flatMap(readMembers))
+  for (const { entries } of state.part(HistoryTable).bySubject.values())
+    for (const member of new Set(entriesWithFiles(entries).flatMap(readMembers)))
       if (state.services.get(member.name)?.owner !== 'parent')
         add(member.name, programOfMember(member), namespaceOf(member.name));
   return users;

@@ -1,9 +1,11 @@
 /** Routes of applications, in addition to the routes that every resource has. */
+
 import type { FastifyRequest } from 'fastify';
 import { type Api, submit } from '../../../api/context.ts';
 import { outcomeSchema, readParamsSchema, rollbackBodySchema } from '../../../api/schemas.ts';
 import type { ApplicationRequest } from '../../../core/model/application-requests.ts';
 import type { RequestOutcome } from '../../../core/model/requests.ts';
+import { parseReleaseChoice } from '../../../releases/core/release-choice.ts';
 
 const CHANGES = [
   ['restart', 'restartApplication', 'Restarts all services of an application'],
@@ -35,7 +37,7 @@ export function applicationRoutes(api: Api): void {
       submitByName(request, {
         type: 'rollbackApplication',
         name: request.params.name,
-        to: request.body.to,
+        to: parseReleaseChoice(request.body.to),
       }),
   );
   for (const [word, type, summary] of CHANGES)

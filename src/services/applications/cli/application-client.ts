@@ -14,7 +14,7 @@ export async function changeApplication(
   client: ApiClient,
   name: string,
   change: 'rollback' | 'restart' | 'stop' | 'start',
-  to?: number,
+  to?: number | string,
 ): Promise<ApplyOutcome> {
   const options = change === 'rollback' ? { body: { to } } : {};
   const path = `${pathOf(name)}/${change}`;

@@ -2,7 +2,7 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
-import type { ApplyApplication } from '../../../core/model/application-requests.ts';
+import type { ApplyApplication, ReleaseChoice } from '../../../core/model/application-requests.ts';
 import {
   type RequestHandler,
   refuseRequest,
@@ -10,25 +10,25 @@ import {
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
+import type { HistoryEntry } from '../../../releases/core/history.ts';
+import { nextNumberIn } from '../../../releases/core/history.ts';
+import { addEntry } from '../../../releases/core/revisions.ts';
+import { chooseRollback } from '../../../releases/core/rollback-targets.ts';
+import { rollBackAtSite } from '../../../releases/core/rollbacks.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
-import { currentVersion } from '../../rollouts/core/versions.ts';
 import { checkMembers } from './check-members.ts';
 import { isServiceMember } from './member-requests.ts';
-import { generationsOf } from './members.ts';
 import {
   APPLICATION_KIND,
-  type ApplicationVersion,
-  findRollbackVersion,
   hasSameMembers,
   historyOf,
-  nextVersionOf,
   removeHistory,
   storeHistory,
   writeMember,
 } from './records.ts';
 import { restoreMembers } from './restored-members.ts';
 import { withoutStalePatches } from './site-conversions.ts';
-import { isOfParent, rollBackAtSite } from './site-history.ts';
+import { isOfParent } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
 
 export const applyApplication: RequestHandler<'applyApplication'> = (
@@ -53,15 +53,12 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   const { name, to } = request;
   const record = state.resource(APPLICATION_KIND, name);
   if (!record) return refuseRequest('not_found', `application ${name}`);
-  if (isOfParent(name)) return rollBackAtSite(state, request, changes, atMs);
-  const target = findRollbackVersion(state, request);
-  if (!target)
-    return refuseRequest(
-      'not_found',
-      to === undefined
-        ? `application ${name} has no earlier version that worked`
-        : `version ${to} of application ${name}; list its versions with tendril history ${name}`,
-    );
+  const subject = `application/${name}`;
+  if (isOfParent(name)) return rollBackAtSite(state, subject, to, changes, atMs);
+  const chosen = chooseRollback(state, subject, to);
+  if (!chosen.ok) return chosen;
+  const target = chosen.value;
+  if (!target) return ok({ effect: 'unchanged', name });
   const members = restoreMembers(state, target);
   const [{ labels }, { isSpread, project }] = [record, target];
   const restored = { type: 'applyApplication', name, labels, isSpread, members, project } as const;
@@ -84,7 +81,7 @@ function storeVersion(
   {
     atMs,
     ...origin
-  }: Pick<ApplicationVersion, 'cause' | 'commit' | 'sameAs'> & { readonly atMs: number },
+  }: Pick<HistoryEntry, 'cause' | 'commit' | 'sameAs'> & { readonly atMs: number },
   changes: Changes,
 ): RequestResult {
   const request = withoutStalePatches(state, wanted);
@@ -97,44 +94,25 @@ function storeVersion(
   update.storePrograms();
   const members = request.members.map(writeMember);
   const contents = { isSpread, members, project };
-  if (current && update.changed.size === 0 && hasSameMembers(current, contents)) {
+  if (current && !origin.sameAs && update.changed.size === 0 && hasSameMembers(current, contents)) {
     const hasSameLabels = isEqual(state.resource(APPLICATION_KIND, key)?.labels, labels);
     const commit = current.commit ?? origin.commit;
     // Applying the version that a failure has restored is the user's own choice now.
-    const versions = history.with(-1, {
-      ...current,
-      ...(project && contents),
-      commit,
-      reason: undefined,
-    });
+    const reason = current.cause === 'failure' ? undefined : current.reason;
+    const versions = history.with(-1, { ...current, ...(project && contents), commit, reason });
     if (!hasSameLabels || current.cause === 'failure' || project || commit !== current.commit)
       storeHistory(state, { key, labels, versions, atMs }, changes);
     const application = { version: current.version, createdAtMs };
     return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key, application });
   }
-  const version: ApplicationVersion = {
-    ...origin,
-    version: nextVersionOf(history),
-    createdAtMs: atMs,
-    author: changes.actor,
-    outcome: hasOpenVersions(state, key) ? 'open' : 'worked',
-    ...contents,
-    generations: generationsOf(state, key),
-  };
-  storeHistory(state, { key, labels, versions: [...history, version], atMs }, changes);
-  const change = origin.sameAs ? `rolling back to version ${origin.sameAs}` : 'changed';
-  const message = current ? `${change}: version ${version.version}` : 'created';
-  changes.event(`application/${key}`, message);
-  const application = { version: version.version, createdAtMs };
+  const version = origin.sameAs ?? nextNumberIn(history);
+  const subject = `application/${key}`;
+  storeHistory(state, { key, labels, versions: history, atMs }, changes);
+  addEntry(state, subject, { ...origin, ...contents, version, createdAtMs: atMs }, changes);
+  const change = origin.sameAs ? 'rolling back to' : 'changed:';
+  changes.event(subject, current ? `${change} version ${version}` : 'created');
+  const application = { version, createdAtMs };
   return ok({ effect: current ? 'changed' : 'created', name: key, application });
-}
-
-/** Whether a service of the application has yet to prove its current version. */
-export function hasOpenVersions(state: OrchestratorState, key: string): boolean {
-  return state.servicesOfApplication(key).some((service) => {
-    const wantsNone = service.specs.get(service.generation)?.replicas === 0;
-    return !wantsNone && currentVersion(service)?.outcome === 'open';
-  });
 }
 
 export const deleteApplication: RequestHandler<'deleteApplication'> = (
@@ -154,3 +132,12 @@ export const deleteApplication: RequestHandler<'deleteApplication'> = (
   changes.event(`application/${name}`, 'is being deleted');
   return ok({ effect: 'deleted', name });
 };
+
+/** The entry whose members a rollback would restore, if any. */
+export function findRollbackVersion(
+  state: OrchestratorState,
+  { name, to }: { readonly name: string; readonly to?: ReleaseChoice | undefined },
+): HistoryEntry | undefined {
+  const chosen = chooseRollback(state, `application/${name}`, to);
+  return (chosen.ok && chosen.value) || undefined;
+}

@@ -21,6 +21,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
 import { StorageBudget, storedSizeOfResource } from '../../../core/quotas/storage-budget.ts';
+import type { StoredMember } from '../../../releases/core/history.ts';
 import { refuseMixedPriorities, refusePriority } from '../../preemption/core/admission.ts';
 import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
@@ -41,7 +42,6 @@ import {
   historyOf,
   isSameResource,
   readMembers,
-  type StoredMember,
   writeMember,
 } from './records.ts';
 

@@ -4,10 +4,6 @@ export const applicationLimits = {
   applications: 2_000,
   /** Resources of one application. Protects the size of a log entry. */
   applicationMembers: 200,
-  /** Earlier versions that an application can roll back to. Protects the size of snapshots. */
-  applicationVersions: 10,
-  /** Total size of the versions of one application. Protects the size of snapshots. */
-  applicationVersionsBytes: 4 * 1024 * 1024,
   /** The source of a per-site project as JSON. Protects the size of log entries and snapshots. */
   projectSourceLength: 768 * 1024,
   /** Size of the distinct patches of a per-site project as JSON. Protects entries and messages. */

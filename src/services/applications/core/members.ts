@@ -144,15 +144,6 @@ export function isRemoved(service: ServiceRecord): boolean {
   return isAbsent(currentSpecOf(service));
 }
 
-/** The current generation of each service that is part of the application, by its key. */
-export function generationsOf(
-  state: OrchestratorState,
-  application: string,
-): Record<string, number> {
-  const services = state.servicesOfApplication(application).filter((one) => !isRemoved(one));
-  return Object.fromEntries(services.map(({ generation, key }) => [key, generation]));
-}
-
 /** Whether the instance has another generation than the one that it should run here. */
 export function isOutdatedInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
   const wanted = state.assignmentOf(instance)?.generation;

@@ -22,20 +22,23 @@ import { RESOURCE_REQUESTS } from '../../../core/orchestrator/requests/resources
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { refuseIfOverBudget } from '../../../core/quotas/storage-budget.ts';
+import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
+import { findServiceReturns } from '../../../releases/core/rollbacks.ts';
 import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   applyApplication,
   deleteApplication,
+  findRollbackVersion,
   rollbackApplication,
 } from './application-requests.ts';
 import { checkMembers, findUnlisted } from './check-members.ts';
 import { describeCommit } from './commit.ts';
 import { idOfMember, isServiceMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
-import { APPLICATION_KIND, findRollbackVersion, historyOf, readMembers } from './records.ts';
+import { APPLICATION_KIND, historyOf, readMembers } from './records.ts';
 import { storeSitePatches } from './site-conversions.ts';
-import { findSiteRollback, isOfParent } from './site-history.ts';
+import { isOfParent } from './site-history.ts';
 
 const { applyService } = SERVICE_REQUESTS;
 const { applyResource } = RESOURCE_REQUESTS;
@@ -67,7 +70,9 @@ export const APPLICATION_REQUESTS = {
   rollbackApplication: {
     ...common,
     refuseSender(state, sender, request) {
-      const members = readMembers(findRollbackVersion(state, request));
+      const target = findRollbackVersion(state, request);
+      const members = readMembers(target);
+      if (!target) return null;
       return refuseLacking(sender, [...members, ...findUnlisted(state, request.name, members)]);
     },
     audit: (request) => ({ ...auditMembers(request), action: 'rollback' }),
@@ -173,13 +178,9 @@ function applyToAll(
 export function findEquivalentRequests(
   state: OrchestratorState,
   request: Exclude<ApplicationRequest, { type: 'deleteApplication' | 'storeSitePatches' }>,
-): readonly ClientRequest[] {
+): readonly (ClientRequest | ServiceReturn)[] {
   if (request.type === 'applyApplication') return request.members;
   if (request.type !== 'rollbackApplication') return findServiceRequests(state, request);
   if (!isOfParent(request.name)) return readMembers(findRollbackVersion(state, request));
-  return (findSiteRollback(state, request) ?? []).map(([{ key }, { generation }]) => ({
-    type: 'rollbackService',
-    name: key,
-    to: generation,
-  }));
+  return findServiceReturns(state, `application/${request.name}`, request.to);
 }

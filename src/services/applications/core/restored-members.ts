@@ -1,16 +1,18 @@
 /** The members that a rollback of an application restores. */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Shared } from '../../../core/model/spec/sharing.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { HistoryEntry } from '../../../releases/core/history.ts';
 import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { isServiceMember } from './member-requests.ts';
 import { currentSpecOf } from './members.ts';
-import { type ApplicationVersion, readMembers } from './records.ts';
+import { readMembers } from './records.ts';
 
 /**
  * The members of an earlier version. Those that still exist keep their current `sharedWith`,
@@ -18,7 +20,7 @@ import { type ApplicationVersion, readMembers } from './records.ts';
  */
 export function restoreMembers(
   state: OrchestratorState,
-  version: ApplicationVersion | undefined,
+  version: HistoryEntry | undefined,
 ): MemberRequest[] {
   return readMembers(version).map((member) => {
     if (isServiceMember(member)) {

@@ -6,6 +6,7 @@
  *  - applications/converted-first: A declared site gets a per-site project only after the project
  *    has been converted with that site's own values.
  */
+
 import { describeHostAccess, hostAccessIn } from '../../../core/access/host-access.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { must } from '../../../core/base/assert.ts';
@@ -32,6 +33,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { quotaOf } from '../../../core/quotas/namespace-use.ts';
 import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
+import { takePendingSettings } from '../../../releases/core/settings.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
@@ -200,6 +202,7 @@ export const storeSitePatches: RequestHandler<'storeSitePatches'> = (
     return refuseRequest('conflict', `application ${name} has changed during its conversion`);
   const conditions = new SiteConditions(state, name, current.project);
   const accepted = keepCurrent(request.converted, conditions);
+  takePendingSettings(state, `application/${name}`, accepted, changes);
   const declared = new Set(conditions.paths);
   const earlier = Object.entries(current.project.converted).filter(([path]) => declared.has(path));
   const converted = { ...Object.fromEntries(earlier), ...accepted };

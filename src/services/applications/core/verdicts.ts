@@ -7,6 +7,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { addEntry, noteFailure, noteSuccess } from '../../../releases/core/revisions.ts';
 import { applySwitch } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
@@ -17,12 +18,10 @@ import {
   lastWorking,
 } from '../../rollouts/core/versions.ts';
 import { beginSoak, reopenTrial } from '../../waves/core/soak-failures.ts';
-import { hasOpenVersions } from './application-requests.ts';
 import { checkMembers } from './check-members.ts';
-import { generationsOf, isRemoved } from './members.ts';
-import { historyOf, nextVersionOf, storeHistory, writeMember } from './records.ts';
+import { isRemoved } from './members.ts';
+import { historyOf, storeHistory, writeMember } from './records.ts';
 import { isDeclaredIn, restoreMembers, withCurrentPriorities } from './restored-members.ts';
-import { noteWorkingVersions } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
 import { siblingsOnTrial } from './trials.ts';
 
@@ -37,8 +36,8 @@ export function applyVersionDecision(
 ): void {
   const service = state.services.get(decision.service);
   if (service?.generation !== decision.generation) return;
-  const { application, key } = service;
-  if (decision.do === 'failVersion') reopenTrial(state, service, atMs, changes);
+  const { key } = service;
+  if (decision.do === 'failVersion') reopenTrial(state, service);
   if (decision.do === 'completeVersion' && isOnTrial(service)) beginSoak(state, service);
   if (decision.do === 'deleteRemoved') {
     if (isRemoved(service))
@@ -47,15 +46,14 @@ export function applyVersionDecision(
     postponeTrial(state, service, decision.reason, atMs, changes);
   else if (decision.do === 'resumeVersion') resumeTrial(state, service, atMs, changes);
   else if (decision.do === 'beginSwitch') applySwitch(state, service, decision, changes);
-  else if (application === undefined || currentVersion(service)?.outcome !== 'open')
-    applyVerdict(state, decision, atMs, changes);
+  else if (currentVersion(service)?.outcome !== 'open') return;
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
   else applyCompletion(state, service, decision, atMs, changes);
 }
 
 function applyCompletion(
   state: OrchestratorState,
-  { application = '', owner }: ServiceRecord,
+  service: ServiceRecord,
   decision: Extract<Decision, { do: 'completeVersion' }>,
   atMs: number,
   changes: Changes,
@@ -65,22 +63,7 @@ function applyCompletion(
   if (versions.some((one) => state.services.get(one.service)?.generation !== one.generation))
     return;
   for (const one of versions) applyVerdict(state, { ...one, do: 'completeVersion' }, atMs, changes);
-  if (hasOpenVersions(state, application)) return;
-  if (owner === 'parent') noteWorkingVersions(state, application, atMs, changes);
-  else completeApplication(state, application, atMs, changes);
-}
-
-function completeApplication(
-  state: OrchestratorState,
-  key: string,
-  atMs: number,
-  changes: Changes,
-) {
-  const history = historyOf(state, key);
-  const current = history.at(-1);
-  if (current?.outcome !== 'open') return;
-  const versions = history.with(-1, { ...current, outcome: 'worked' });
-  storeHistory(state, { key, versions, atMs }, changes);
+  noteSuccess(state, service, changes);
 }
 
 /** Whether the service has an applied version from `atMs` or earlier that has yet to work. */
@@ -99,7 +82,7 @@ function failTrial(
   changes: Changes,
 ): void {
   const siblings = siblingsOnTrial(state, service);
-  const reason = `${service.service}: ${decision.reason}`;
+  const reason = service.application ? `${service.service}: ${decision.reason}` : decision.reason;
   const returnAll = () => {
     applyVerdict(state, decision, atMs, changes);
     for (const { generation, key } of siblings)
@@ -113,11 +96,13 @@ function failTrial(
     current?.outcome === 'open' &&
     [service, ...siblings].some((one) => isUnprovenSince(one, current.createdAtMs));
   if (service.owner === 'parent' || !isOfApplication) {
+    if (decision.to ?? lastWorking(service)) noteFailure(state, service, reason, changes);
     returnAll();
     return;
   }
   const versions = history.with(-1, { ...current, outcome: 'failed', reason });
-  const earlier = versions.filter(({ outcome }) => outcome !== 'failed');
+  storeHistory(state, { key, versions, atMs }, changes);
+  const earlier = versions.filter(({ isPruned, outcome }) => outcome !== 'failed' && !isPruned);
   const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
   const members = withCurrentPriorities(state, restoreMembers(state, target));
   // Something else may have taken a name or the quota since, and the services return regardless.
@@ -142,11 +127,8 @@ function failTrial(
       commit: target.commit,
       createdAtMs: atMs,
     } as const;
-    const version = nextVersionOf(history);
     const contents = { isSpread, members: members.map(writeMember), project };
-    const generations = generationsOf(state, key);
-    versions.push({ ...origin, ...contents, version, outcome, generations });
+    addEntry(state, `application/${key}`, { ...origin, ...contents, version: sameAs }, changes);
   } else returnAll();
-  storeHistory(state, { key, versions, atMs }, changes);
   changes.event(`application/${key}`, `version ${current.version} failed: ${reason}`, 'warning');
 }

@@ -2,8 +2,8 @@
 
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../core/model/labels.ts';
+import { historyRowSchema } from '../../../core/model/views/history-row.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
-import { commitSchema } from './commit.ts';
 
 const memberChangeSchema = z.strictObject({
   kind: z.string(),
@@ -21,19 +21,10 @@ const memberChangeSchema = z.strictObject({
 export type MemberChange = z.output<typeof memberChangeSchema>;
 
 const applicationVersionViewSchema = z.strictObject({
+  /** The number of the release. */
   version: z.int(),
-  createdAtMs: z.number(),
-  /** Who has applied the version. Absent for an automatic rollback, and at a site. */
-  author: z.optional(z.string()),
-  /** The commit that introduced these contents. A rollback has the commit that it restores. */
-  commit: z.optional(commitSchema),
-  cause: z.enum(['apply', 'rollback', 'failure']),
-  /** For a rollback: the version that was restored. */
-  sameAs: z.optional(z.int()),
-  outcome: z.enum(['open', 'worked', 'failed']),
-  /** Why the version failed. */
-  reason: z.optional(z.string()),
-  /** The version that each service had when this version was created, by the service's key. */
+  ...historyRowSchema.shape,
+  /** The services of the release, by their keys, each with the number of the release. */
   generations: z.record(z.string(), z.int()),
   /** The differences from the previous version. Empty for the oldest one. */
   changes: z.array(memberChangeSchema),
@@ -48,7 +39,7 @@ export const applicationViewSchema = z.strictObject({
   labels: labelsSchema,
   owner,
   level,
-  /** The current version. A site numbers the versions that have worked there itself. */
+  /** The number of the release that the application should run. A rollback lowers it. */
   version: z.int(),
   /** The phase of the service that needs attention most. */
   phase,
@@ -71,7 +62,7 @@ export const applicationViewSchema = z.strictObject({
   ),
   /** For a per-site project: the declared labels that select its sites. */
   siteLabels: z.optional(labelsSchema),
-  /** The latest versions, oldest first. */
+  /** The history, oldest first. */
   versions: z.array(applicationVersionViewSchema),
   spec: z.strictObject({
     spread: z.boolean(),

@@ -13,23 +13,21 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { serviceView } from '../../reconcile/core/service-views.ts';
+import type { HistoryEntry, StoredMember } from '../../../releases/core/history.ts';
+import { revisionsIn } from '../../../releases/core/history.ts';
+import type { ListedRevision } from '../../../releases/core/history-rows.ts';
+import { listHistory } from '../../../releases/core/history-rows.ts';
+import { isServing, serviceView } from '../../reconcile/core/service-views.ts';
 import { phaseOfApplication } from './application-phase.ts';
 import { kindOfMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
-import {
-  type ApplicationVersion,
-  historyOf,
-  isSameResource,
-  readMembers,
-  type StoredMember,
-} from './records.ts';
+import { historyOf, isSameResource, readMembers } from './records.ts';
 import { memberKindOf } from './schema.ts';
 import { explainUnfollowedValues } from './site-conversions.ts';
 import type { ApplicationVersionView, ApplicationView, MemberChange } from './view-schema.ts';
 
 export function applicationView(record: ResourceRecord, context: ViewContext): ApplicationView {
-  const { createdAtMs, labels, name, updatedAtMs } = record;
+  const { createdAtMs, labels, name } = record;
   const history = historyOf(context.state, name);
   const current = history.at(-1);
   const { level } = splitServiceKey(name);
@@ -45,19 +43,21 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     labels,
     owner: level === 0 ? 'user' : 'parent',
     level: level || undefined,
-    version: current?.version ?? 0,
+    version: revisionsIn(history).at(-1)?.version ?? 0,
     phase,
     reason: reason || explainUnfollowedValues(context.state, name),
     failedUpdate: findFailedUpdate(history),
     halted: services.find((one) => one.halted)?.halted,
     createdAtMs,
-    updatedAtMs,
+    updatedAtMs: current?.createdAtMs ?? createdAtMs,
     services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
       const isGone = isRemoved(must(context.state.services.get(name), name));
       return { name, phase, reason, running, wanted, skipped, isRemoved: isGone || undefined };
     }),
     siteLabels: current?.project?.labels,
-    versions: versionViews(history),
+    versions: listHistory(context.state, `application/${name}`, isServing({ phase })).map(
+      versionView,
+    ),
     spec: {
       spread: current?.isSpread ?? false,
       ...(current?.project && { source: null }),
@@ -66,10 +66,13 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
   };
 }
 
-function findFailedUpdate(history: readonly ApplicationVersion[]): ApplicationView['failedUpdate'] {
+function findFailedUpdate(history: readonly HistoryEntry[]): ApplicationView['failedUpdate'] {
   const failed = history.findLast(({ outcome }) => outcome === 'failed');
-  const { reason } = history.at(-1) ?? {};
-  return failed && reason !== undefined ? { generation: failed.version, reason } : null;
+  const { cause, outcome, reason } = history.at(-1) ?? {};
+  const hasFailed = cause === 'failure' || outcome === 'failed';
+  return failed && hasFailed && reason !== undefined
+    ? { generation: failed.version, reason }
+    : null;
 }
 
 /** The spec that the view would have after the request, with changed secret values marked. */
@@ -120,39 +123,25 @@ function manifestOf(member: MemberRequest, spec: unknown) {
   return { apiVersion: API_VERSION, kind: kindOfMember(member), metadata, spec };
 }
 
-const knownViews = new WeakMap<readonly ApplicationVersion[], ApplicationVersionView[]>();
+const knownChanges = new WeakMap<readonly StoredMember[], WeakMap<object, MemberChange[]>>();
 
-function versionViews(history: readonly ApplicationVersion[]): ApplicationVersionView[] {
-  const views =
-    knownViews.get(history) ??
-    history.map((one, at) => {
-      const { author, cause, commit, createdAtMs, generations, outcome, sameAs, version } = one;
-      const before = history[at - 1];
-      const changes = before ? findChanges(comparedOf(before), comparedOf(one)) : [];
-      const reason = outcome === 'failed' ? one.reason : undefined;
-      return {
-        version,
-        createdAtMs,
-        author,
-        commit,
-        cause,
-        sameAs,
-        outcome,
-        reason,
-        generations,
-        changes,
-      };
-    });
-  knownViews.set(history, views);
-  return views;
-}
-
-/** A site compares the generations of its services, whose own histories have the details. */
-function comparedOf({ generations, members }: ApplicationVersion): readonly StoredMember[] {
-  if (members.length > 0) return members;
-  return Object.entries(generations).map(([key, version]) => {
-    return { kind: 'Service', name: splitServiceKey(key).name, labels: {}, spec: { version } };
-  });
+function versionView({
+  before,
+  entry,
+  generations,
+  row,
+  version,
+}: ListedRevision): ApplicationVersionView {
+  const known = knownChanges.getOrInsertComputed(entry.members, () => new WeakMap());
+  const isComparable = before && !before.isPruned && !entry.isPruned;
+  return {
+    version,
+    ...row,
+    generations: Object.fromEntries(Object.keys(generations).map((key) => [key, version])),
+    changes: isComparable
+      ? known.getOrInsertComputed(before.members, () => findChanges(before.members, entry.members))
+      : [],
+  };
 }
 
 /** Readers of an application can read its variables and configs, so only digests are hidden. */

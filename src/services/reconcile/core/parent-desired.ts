@@ -11,6 +11,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { declareBackups } from '../../../data/core/backup-orders.ts';
 import { takeKnownVolumes } from '../../../data/core/data-decisions.ts';
+import { forgetHistory, openHistory, subjectOf } from '../../../releases/core/history.ts';
 import {
   type AssignedMember,
   followParentApplication,
@@ -101,6 +102,7 @@ function followAssignments(
     // (reconcile/deleted-stays-deleted).
     if (sent && active.every(({ id }) => newIds.has(id))) {
       service.versions = service.rejected = service.pendingSwitch = undefined;
+      forgetHistory(state, `service/${service.key}`);
       state.setApplication(service, applicationKeyOf(service.key, sent.spec));
       applications.add(service.application);
     }
@@ -117,6 +119,7 @@ function followAssignments(
     if (sent)
       startFromAbsence(state, service, { spec: specOfAssignment(sent.spec), atMs }, changes);
     if (!service.deleting) followParentVersions(state, service, assignments, atMs, changes);
+    followParentRelease(state, service, assignments);
     updates.push({ service, before: { generation, rejected } });
     recountReplicas(service);
     finishService(state, service.key, changes);
@@ -125,6 +128,22 @@ function followAssignments(
     const members = updates.filter(({ service }) => service.application === key);
     if (key !== undefined) followParentApplication(state, { key, updates: members }, atMs, changes);
   }
+}
+
+/** The assignments that stay on an earlier generation, as beside a canary, do not count. */
+function followParentRelease(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  received: readonly SentAssignment[],
+): void {
+  const sent = received.findLast(
+    ({ id }) => service.assignments?.get(id)?.generation === undefined,
+  );
+  if (sent?.release !== undefined)
+    openHistory(state, subjectOf(service)).assigned = {
+      version: sent.release,
+      commit: sent.commit,
+    };
 }
 
 /**

@@ -4,7 +4,11 @@ import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { QuotaUse } from '../../../core/model/quota.ts';
-import type { ClientRequest, ServiceRequest } from '../../../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestRefusal,
+  ServiceRequest,
+} from '../../../core/model/requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
@@ -14,7 +18,6 @@ import type {
   RequiredPermission,
 } from '../../../core/orchestrator/requests/definition.ts';
 import { auditAs, notAudited } from '../../../core/orchestrator/requests/definition.ts';
-import type { RequestOf } from '../../../core/orchestrator/requests/request-handler.ts';
 import { sinceOfResource } from '../../../core/orchestrator/requests/resources.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
@@ -25,14 +28,12 @@ import {
   useOfSpecs,
 } from '../../../core/quotas/namespace-use.ts';
 import { refuseIfOverBudget, StorageBudget } from '../../../core/quotas/storage-budget.ts';
+import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
+import { findServiceReturns, rollbackService } from '../../../releases/core/rollbacks.ts';
 import { refusePriority } from '../../preemption/core/admission.ts';
-import {
-  restartService,
-  rollbackService,
-  rollbackTarget,
-} from '../../rollouts/core/release-requests.ts';
+import { restartService } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
-import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
+import { replicasAfterRollback } from '../../rollouts/core/versions.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { refuseEndOfPins } from '../../waves/core/pin-admission.ts';
@@ -97,21 +98,12 @@ export const SERVICE_REQUESTS = {
     since: 1,
     needs,
     audit: (request) => ({ ...ofService(request), action: 'rollback' }),
+    // A site keeps the priority and the count that its parent has admitted (`returnTo`).
     refuse(state, { name, to }) {
-      // A site keeps the priority that its parent has admitted (`returnTo`).
-      const service = findOwnService(state, name);
-      const target = service && rollbackTarget(state, service, to);
-      if (!target) return null;
-      const spec = specOf(service, target);
-      return (
-        refusePriority(state, name, spec) ??
-        refuseEndOfPins(state, name, spec.replicas) ??
-        refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]])) ??
-        refuseIfOverBudget(state, { name })
-      );
+      const own = findOwnService(state, name) && findServiceReturns(state, `service/${name}`, to);
+      return own?.[0] ? refuseReturn(state, own[0]) : null;
     },
-    quota: (state, request) =>
-      checkGrowth(state, namespaceOf(request.name), () => growthOfRollback(state, request)),
+    quota: null,
     createsIn: null,
     apply: rollbackService,
   },
@@ -193,13 +185,19 @@ export function growthOfApply(state: OrchestratorState, { name, spec }: ServiceR
   return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
 }
 
-function growthOfRollback(
+/** Checks the spec that a rollback or a pin would start, including its quota. */
+export function refuseReturn(
   state: OrchestratorState,
-  { name, to }: RequestOf<'rollbackService'>,
-): QuotaUse {
-  const service = state.services.get(name);
-  const target = service && rollbackTarget(state, service, to);
-  if (!service || !target) return NO_USE;
-  const spec = specOf(service, target);
-  return growthOfService(state, name, replicasAfterRollback(service, spec), spec);
+  { name, spec }: ServiceReturn,
+): RequestRefusal | null {
+  const service = findOwnService(state, name);
+  if (!service) return null;
+  const replicas = replicasAfterRollback(service, spec);
+  return (
+    refusePriority(state, name, spec) ??
+    refuseEndOfPins(state, name, spec.replicas) ??
+    refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]])) ??
+    refuseIfOverBudget(state, { name }) ??
+    checkGrowth(state, namespaceOf(name), () => growthOfService(state, name, replicas, spec))
+  );
 }

@@ -285,7 +285,7 @@ function reasonOfUpdate(facts: PhaseFacts, obstacle: InstanceProblem | undefined
   const { context, kept } = facts;
   const places = kept.filter(({ id }) => context.state.successorOf(id) === null);
   const missing = places.filter(
-    (one) => isOutdated(one, facts) || !context.observations.isReady(one),
+    (one) => one.stays === 'pinned' || isOutdated(one, facts) || !context.observations.isReady(one),
   );
   const deferred = missing.find((one) => isSkipped(one, facts));
   const cause = obstacle

@@ -41,6 +41,7 @@ import { declareBackups, readDeclaration } from '../../../data/core/backup-order
 import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
 import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
+import { forgetHistory } from '../../../releases/core/history.ts';
 import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
 import { explainExcessPorts } from '../../connections/core/port-admission.ts';
@@ -82,6 +83,7 @@ export const storeService: RequestHandler<'applyService'> = (state, request, cha
   const replicas = replicasAfter(service, spec);
   if (!service) {
     stopDeletedInstances(state, name, atMs, changes);
+    forgetHistory(state, `service/${name}`);
     const added = addService(state, {
       key: name,
       service: name,

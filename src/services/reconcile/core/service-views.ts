@@ -8,19 +8,22 @@ import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changedFields } from '../../../core/model/spec/spec-change.ts';
 import { bootNamesOf } from '../../../core/model/spec/vm.ts';
+import type { HistoryRow } from '../../../core/model/views/history-row.ts';
 import type { ServiceView, VersionView } from '../../../core/model/views/views.ts';
-import type {
-  InstanceRecord,
-  ServiceRecord,
-  VersionRecord,
-} from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { explainFullNamespace } from '../../../core/quotas/instance-limit.ts';
+import { subjectOf } from '../../../releases/core/history.ts';
+import type { ListedRevision } from '../../../releases/core/history-rows.ts';
+import { listHistory } from '../../../releases/core/history-rows.ts';
+import { findRevisionOf, releaseOf } from '../../../releases/core/numbers.ts';
+import { isServiceMember } from '../../applications/core/member-requests.ts';
 import { isRemoved } from '../../applications/core/members.ts';
+import { readMembers } from '../../applications/core/records.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
-import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { explainPins } from '../../waves/core/reasons.ts';
@@ -50,7 +53,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     labels: service.labels,
     owner: service.owner,
     application: service.application,
-    generation: service.generation,
+    generation: releaseOf(context.state, service),
+    revisedAtMs: currentVersion(service)?.createdAtMs,
     phase,
     reason:
       explainFullNamespace(context.state, service) ||
@@ -69,7 +73,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
       isForEachPlace(spec) || spec.autoscale
         ? spec
         : withShare(service, { ...spec, replicas: service.replicas }),
-    failedUpdate: failedUpdateOf(service),
+    failedUpdate: failedUpdateOf(context.state, service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
     hasGivenUp,
     isDeleted: service.deleting || undefined,
@@ -125,45 +129,59 @@ function wantedOf(
   ).length;
 }
 
-function failedUpdateOf(service: ServiceRecord): ServiceView['failedUpdate'] {
+function failedUpdateOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+): ServiceView['failedUpdate'] {
   if (currentVersion(service)?.cause !== 'failure') return null;
   const failed = service.versions?.findLast(({ outcome }) => outcome === 'failed');
-  return failed ? { generation: failed.generation, reason: failed.reason ?? '' } : null;
+  if (!failed) return null;
+  const { setting, version = 0 } = findRevisionOf(state, service, failed.generation) ?? {};
+  const reason = `${setting ? `after the change of ${setting}, ` : ''}${failed.reason ?? ''}`;
+  return { generation: version, reason };
 }
 
-/** The last versions of the service, oldest first. */
-export function versionViews(service: ServiceRecord): VersionView[] {
-  const versions = service.versions ?? [];
-  return versions.map((version, at) => {
-    const { createdAtMs, generation, outcome, reason = '' } = version;
-    const spec = shownSpec(service, version.declared ?? specOf(service, version));
-    const before = versions[at - 1];
-    return {
-      generation,
-      parentVersion: parentVersionOf(service, generation) ?? undefined,
-      createdAtMs,
-      outcome,
-      isPresent: generation === service.generation,
-      change: isAbsent(specOf(service, version))
-        ? 'not part of its application'
-        : changeTo(
-            version,
-            spec,
-            before && shownSpec(service, before.declared ?? specOf(service, before)),
-          ),
-      reason,
-      spec,
-    };
-  });
+/** The history of the service, or that of its application, oldest first. */
+export function versionViews(service: ServiceRecord, context: ViewContext): VersionView[] {
+  const { key } = service;
+  const specIn = ({ entry, generations }: ListedRevision) => {
+    const member = readMembers(entry)
+      .filter(isServiceMember)
+      .find(({ name }) => name === key);
+    const spec = member?.spec ?? service.specs.get(generations[key] ?? 0);
+    return spec && shownSpec(service, spec);
+  };
+  const listed = listHistory(
+    context.state,
+    subjectOf(service),
+    isServing(serviceView(service, context)),
+  );
+  const specs = listed.map(specIn);
+  return listed.map(({ generations, row, version }, at) => ({
+    ...row,
+    generation: version,
+    isPresent: at === listed.length - 1,
+    change: Object.hasOwn(generations, key)
+      ? changeTo(row, specs[at], specs[at - 1], service)
+      : 'not part of its application',
+    reason: row.reason ?? '',
+    spec: specs[at],
+  }));
+}
+
+export function isServing({ phase }: Pick<ServiceView, 'phase'>): boolean {
+  return phase === 'RUNNING' || phase === 'COMPLETED';
 }
 
 function changeTo(
-  { cause, sameAs }: VersionRecord,
-  spec: ServiceSpec,
+  { cause, sameAs, setting }: HistoryRow,
+  spec: ServiceSpec | undefined,
   before: ServiceSpec | undefined,
+  { application }: ServiceRecord,
 ): string {
   if (cause === 'restart') return 'restarted';
-  if (sameAs !== undefined) return `as version ${sameAs}`;
-  if (!before) return '';
-  return changedFields(before, spec).join(', ') || 'its configs, secrets or site values';
+  if (cause !== 'apply') return setting ?? `as version ${sameAs}`;
+  if (!spec || !before) return '';
+  const rest = application ? 'other members or configs' : 'its configs or artifacts';
+  return changedFields(before, spec).join(', ') || rest;
 }

@@ -122,7 +122,6 @@ export function changeService(
   if (change === 'instances') {
     const isSameRelease = declaredSpec === service.declared;
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease, atMs }, changes);
-    changes.event(`service/${service.key}`, `changed: version ${service.generation}`);
   } else {
     service.declared = declared;
     const version = currentVersion(service);

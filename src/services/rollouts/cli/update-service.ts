@@ -20,13 +20,16 @@ import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
 /**
  * Sends a request that changes the version of the target in `words`, and reports the outcome.
- * `changed` is the text printed after `service/web` if the request had an effect.
+ * `changed` is the text printed after `service/web` if the request had an effect,
+ * or a function that describes either outcome.
  */
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
   flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true },
-  changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
+  changed:
+    | string
+    | ((client: ApiClient, target: Reference, effect: ApplyOutcome['effect']) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {
   await withClient(shell, command, async (client) => {
@@ -44,8 +47,9 @@ export async function updateService(
     const offerUndo = async () => {
       if (owner && effect !== 'unchanged') await printUndoOffers(client, shell, owner, earlier);
     };
-    const message = typeof changed === 'string' ? changed : await changed(client, target);
-    shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? effect : message}\n`);
+    const fixed = effect === 'unchanged' ? effect : changed;
+    const message = typeof changed === 'string' ? fixed : await changed(client, target, effect);
+    shell.stdout.write(`${kind}/${name} ${message}\n`);
     try {
       if (flags.wait)
         shell.stdout.write(`${await waitForTarget(client, shell, name, before, flags)}\n`);

@@ -172,7 +172,7 @@ export function explainHalt(
   context: ViewContext,
 ): string {
   const { generation, specs } = service;
-  const own = ownRollbackOf(service);
+  const own = ownRollbackOf(context.state, service);
   if (own && currentVersion(service)?.cause === 'failure') return describeRollback(own);
   if (isInWaves(context.state, service)) return storedHaltOf(context.state, service, all);
   const instances = all.filter((one) => mayHalt(context.state, one));
@@ -191,7 +191,7 @@ export function explainHalt(
 
 /** Names the sites that have rolled back instead of running the current version. Empty if none. */
 export function explainRollbacks(
-  { generation, owner, parentVersion = 0 }: ServiceRecord,
+  { generation }: ServiceRecord,
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
@@ -200,9 +200,6 @@ export function explainRollbacks(
     return rollback ? { name: instance.child ?? '', rollback } : [];
   });
   if (!sites[0]) return '';
-  const { rollback } = sites[0];
-  // A region shows the numbers of its parent, which its sites do not know.
-  const shown = owner === 'parent' ? { version: parentVersion, reason: rollback.reason } : rollback;
   const names = listNames(sites.map(({ name }) => name));
-  return `${names} ${describeRollback(shown)}`;
+  return `${names} ${describeRollback(sites[0].rollback)}`;
 }

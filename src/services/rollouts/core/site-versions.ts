@@ -34,6 +34,8 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findHistory, subjectOf } from '../../../releases/core/history.ts';
+import { releaseOf } from '../../../releases/core/numbers.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
@@ -354,11 +356,17 @@ export function forgetUndoneRollback(service: ServiceRecord): void {
 }
 
 /** The rollback that this cluster holds, in the parent's version numbers. */
-export function ownRollbackOf(service: ServiceRecord): SiteRollback | undefined {
+export function ownRollbackOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+): SiteRollback | undefined {
   const { generation, parentVersion: version = 0, rejected } = service;
   if (!rejected || rejected.isPostponed) return undefined;
   const to = parentVersionOf(service, generation) ?? undefined;
-  return { version, to, reason: reportedReason(rejected.reason) };
+  const from = findHistory(state, subjectOf(service))?.assigned?.version;
+  const running = releaseOf(state, service);
+  const releases = from && running ? { from, to: running } : undefined;
+  return { version, to, releases, reason: reportedReason(rejected.reason) };
 }
 
 /**
@@ -374,14 +382,18 @@ export function reportRollback(
   // A member that has rolled back tries again together with the postponed ones.
   const members = service.rejected ? membersWith(context.state, service) : [];
   if (members.some(({ rejected }) => rejected?.isPostponed)) return NOT_TRIED_YET;
-  const own = ownRollbackOf(service);
+  const own = ownRollbackOf(context.state, service);
   // The parent has to see the verdict even if the rollback itself waits, as on a full disk.
   if (own) return { rolledBack: { ...own, version }, isDeferred: undefined };
   for (const copy of context.state.instancesOfAssignment(id)) {
     const { rolledBack } = context.observations.reportOf(copy) ?? {};
     if (rolledBack?.version === service.generation && copy.leaving === null)
       return {
-        rolledBack: { version, reason: reportedReason(`${copy.child}: ${rolledBack.reason}`) },
+        rolledBack: {
+          version,
+          releases: rolledBack.releases,
+          reason: reportedReason(`${copy.child}: ${rolledBack.reason}`),
+        },
       };
   }
   return {};

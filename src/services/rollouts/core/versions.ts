@@ -25,6 +25,8 @@ import type {
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { RenderedRelease } from '../../../releases/core/lone-services.ts';
+import { releaseOfGeneration } from '../../../releases/core/numbers.ts';
 import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import {
@@ -160,7 +162,10 @@ export function specOf({ specs }: ServiceRecord, { generation }: VersionRecord):
 }
 
 interface Return {
-  readonly target: VersionRecord;
+  /** Undefined if the release is older than all generations that are still stored. */
+  readonly target: VersionRecord | undefined;
+  /** For a person's rollback: the release with today's settings. It replaces the target's spec. */
+  readonly rendered?: RenderedRelease;
   readonly cause: 'rollback' | 'failure';
   /** What a site reports to its parent as the cause. */
   readonly reason: string;
@@ -171,17 +176,18 @@ interface Return {
 export function returnTo(
   state: OrchestratorState,
   service: ServiceRecord,
-  { target, cause, reason, atMs }: Return,
+  { target, rendered, cause, reason, atMs }: Return,
   changes: Changes,
 ): void {
-  const sameAs = target.generation;
+  const sameAs = target?.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
   const isAdmitted = service.owner === 'user' && cause === 'rollback';
   // A rollback does not restore access that has been revoked (namespaces/owner-shares).
   const withSettings = (one: ServiceSpec) =>
     withSharingOf(present, isAdmitted ? one : withCurrentPriority(state, service, one));
-  const declared = target.declared && withSettings(target.declared);
-  const earlier = withRowsForRollback(state, service, target);
+  const { declared: written } = rendered ?? must(target, 'a target');
+  const declared = written && withSettings(written);
+  const earlier = rendered?.spec ?? withRowsForRollback(state, service, must(target, 'a target'));
   const assigned = service.specs.get(service.rejected?.generation ?? 0) ?? present;
   // A site leaves namespaces and the number of instances to the parent, which has declared them.
   const allowed =
@@ -256,10 +262,11 @@ export function applyVerdict(
   if (!target) return;
   version.outcome = 'failed';
   version.reason = decision.reason;
-  const said = `version ${version.generation} failed: ${decision.reason}`;
+  const numberOf = (one: VersionRecord) => releaseOfGeneration(state, service, one.generation);
+  const said = `version ${numberOf(version)} failed: ${decision.reason}`;
   changes.event(
     `service/${service.key}`,
-    `${said}; rolling back to version ${target.generation}`,
+    `${said}; rolling back to version ${numberOf(target)}`,
     'warning',
   );
   returnTo(state, service, { target, cause: 'failure', reason: decision.reason, atMs }, changes);

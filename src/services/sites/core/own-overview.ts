@@ -15,6 +15,7 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { oldestRunningRelease } from '../../../releases/core/running.ts';
 import { describeHold, describeWaitingFix } from '../../maintenance/core/hold-reports.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
@@ -145,13 +146,16 @@ function overviewOfNode(name: string, context: ViewContext): OverviewNode | unde
 function overviewOfService(service: ServiceRecord, context: ViewContext): OverviewService {
   const { phase, reason, running, wanted } = serviceView(service, context);
   const rollback =
-    phase === 'RUNNING' || phase === 'COMPLETED' ? ownRollbackOf(service) : undefined;
+    phase === 'RUNNING' || phase === 'COMPLETED'
+      ? ownRollbackOf(context.state, service)
+      : undefined;
   const hold = describeHold(service, context);
   const status = describeWaitingFix(service, reason) ?? reason;
   return {
     name: service.service,
     level: scopeOfName(service.key).level,
     version: runningVersionOf(service, context),
+    release: oldestRunningRelease(context.state.instancesOf(service.key), context),
     state: rollback ? 'DEGRADED' : phase,
     ready: running,
     wanted,

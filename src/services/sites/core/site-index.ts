@@ -5,6 +5,7 @@
  *  - sites/online-needs-session: A site is online only if it was reported as online in the current
  *    session of the child that leads to it.
  */
+
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
@@ -19,6 +20,7 @@ import { isSitePath, joinSitePath, splitSitePath } from '../../../core/model/sit
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { releaseOfGeneration } from '../../../releases/core/numbers.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import type { SiteChanges, SiteReport } from './message-fields.ts';
 
@@ -253,7 +255,7 @@ export class SiteIndex {
     if (this.#shared.size > siteLimits.sharedServices) this.#shared.clear();
     const services = overview.services.map((reported) => {
       const service = withParentVersion(this.#context.state, reported, reported.level - depth);
-      const key = `${service.name} ${service.level} ${service.version} ${service.state}`;
+      const key = `${service.name} ${service.level} ${service.version} ${service.release} ${service.state}`;
       const shared = this.#shared.get(key);
       if (shared && isEqual(shared, service)) return shared;
       this.#shared.set(key, service);
@@ -265,10 +267,17 @@ export class SiteIndex {
 
 /**
  * A region numbers the versions of its parent's services itself, so it converts the number that a
- * site reports. `level` is how far above this orchestrator the service was declared.
+ * site reports. If a site knows no release, as before its upgrade, the root looks it up.
+ * `level` is how far above this orchestrator the service was declared.
  */
 function withParentVersion(state: OrchestratorState, service: OverviewService, level: number) {
-  if (level <= 0 || service.version === null) return service;
+  if (level < 0 || service.version === null) return service;
+  if (level === 0) {
+    const declared = service.release === undefined && state.services.get(service.name);
+    return declared
+      ? { ...service, release: releaseOfGeneration(state, declared, service.version) }
+      : service;
+  }
   const own = state
     .servicesOfParent(service.name)
     .find(({ key }) => scopeOfName(key).level === level);

@@ -18,7 +18,8 @@ import {
 } from '../../../core/model/sites/overview.ts';
 import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { findSiteCommits } from '../../applications/core/site-commits.ts';
+import { commitOfRelease } from '../../../releases/core/numbers.ts';
+import { releaseAtSite } from '../../../releases/core/running.ts';
 import { findClaim } from '../../enrolment/core/state.ts';
 import {
   findSkippedServices,
@@ -49,12 +50,25 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
   const isSerialUsed = state.children.has(path) || findClaim(state, path) !== undefined;
   return {
     ...site,
-    commits: findSiteCommits(state, site),
+    commits: findSiteCommits(site, context),
     inputs: inputsOfSite(state, path),
     ...exposureOf(path, context),
     ...(pins.length > 0 && { pins }),
     ...(site.spec.enrol && { isSerialUsed }),
   };
+}
+
+/** The commits of the releases that the site runs. */
+function findSiteCommits(site: SiteView, context: ViewContext): SiteView['commits'] {
+  const { state } = context;
+  const own = site.services.filter(({ declaredAt }) => declaredAt === 'here');
+  const applications = own.flatMap(({ name }) => state.services.get(name)?.application ?? []);
+  const commits = [...new Set(applications)].sort().flatMap((name) => {
+    const release = releaseAtSite(site.name, state.servicesOfApplication(name), context);
+    const commit = commitOfRelease(state, `application/${name}`, release);
+    return commit ? { name, commit } : [];
+  });
+  return commits.length > 0 ? commits : undefined;
 }
 
 function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteView, 'exposure'> {
@@ -148,7 +162,7 @@ function findOfflineRegion(path: string, index: SiteIndex): string | null {
 
 /** `depth` is the number of levels between this orchestrator and the site. */
 function serviceAtSite(service: OverviewService, depth: number): SiteServiceView {
-  const { hold, level, name, ready, reason, state, version, wanted } = service;
+  const { hold, level, name, ready, reason, release: version = null, state, wanted } = service;
   const declaredAt =
     level === 0 ? 'site' : level < depth ? 'region' : level === depth ? 'here' : 'above';
   return { name, declaredAt, version, state, ready, wanted, reason, ...(hold && { hold }) };

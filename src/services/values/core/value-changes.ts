@@ -9,6 +9,8 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { addTo } from '../../../core/base/collections/set-index.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
@@ -19,6 +21,8 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { subjectOf } from '../../../releases/core/history.ts';
+import { ChangedSettings, noteSetting } from '../../../releases/core/settings.ts';
 import { withContents } from '../../reconcile/core/contents.ts';
 import { changeService } from '../../reconcile/core/services.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
@@ -35,7 +39,14 @@ import {
   sourcesOf,
 } from './resolver.ts';
 import { withPatchIn } from './site-patches.ts';
-import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
+import {
+  createTable,
+  describeInput,
+  isSameItem,
+  isSameRow,
+  rowOfSite,
+  rowsOf,
+} from './site-table.ts';
 import { warnOfNewProblems } from './skipped-sites.ts';
 
 interface SourceChange extends PendingChange {
@@ -83,6 +94,7 @@ export function changeSource(
   const specs = changedSpecs(state, change, scope);
   const conflict = scope.after.findConflict(scope.paths, scope.inputs);
   if (conflict !== null) return refuseRequest('conflict', conflict);
+  const inputs = findChangedInputs(state, change);
   const result = store();
   if (!result.ok) return result;
   // Applying a declaration again retries a change that was rolled back.
@@ -93,6 +105,11 @@ export function changeSource(
     changes.changedServices.add(service.key);
   }
   const isUnchanged = result.value.effect === 'unchanged';
+  const isValue = inputs.some((input) => input.startsWith('values.'));
+  const named = change.kind === 'Secret' ? '' : listNames(inputs.map(describeInput));
+  const setting = named ? `${named} of ${resource}` : resource;
+  const site = change.kind === 'Site' ? change.name : undefined;
+  noteSetting(state, { setting, site, author: changes.actor }, { isValue }, changes);
   for (const [service, spec] of specs) {
     if (isUnchanged && !retrying.includes(service)) continue;
     const warning = warnOfNewProblems(service.key, spec, currentSpec(service));
@@ -101,6 +118,15 @@ export function changeSource(
     else changeService(state, service, must(service.declared, 'a declaration'), atMs, changes);
   }
   return isUnchanged && retrying.length > 0 ? ok({ effect: 'changed', name: change.name }) : result;
+}
+
+/** The inputs that the change adds, removes or gives other contents. */
+function findChangedInputs(state: OrchestratorState, { kind, name, record }: SourceChange) {
+  const [before, after] = [state.resource(kind, name), record].map(
+    (one) => new Map((one ? sourcesOf(kind, one) : []).map(({ input, item }) => [input, item])),
+  );
+  const all = new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])]);
+  return [...all].filter((input) => !isSameItem(before?.get(input), after?.get(input)));
 }
 
 function exceedsSelectorLimit(state: OrchestratorState, change: SourceChange): boolean {
@@ -200,11 +226,10 @@ export function changeSiteTable(
   const present = currentSpec(service);
   const isSameAt = (other: ServiceSpec, child: string | null) =>
     changeAtChild(present, other, pathOfChild(state, child)) === 'none';
-  const affected = state
-    .instancesOf(key)
-    .filter(
-      (one) => one.generation === generation && one.child !== null && !isSameAt(spec, one.child),
-    );
+  const changed = state.instancesOf(key).filter(({ child }) => child && !isSameAt(spec, child));
+  for (const { child } of changed)
+    addTo(changes.part(ChangedSettings).affected, subjectOf(service), pathOfChild(state, child));
+  const affected = changed.filter((one) => one.generation === generation);
   // An instance that the running rollout has left unchanged can return to the previous version,
   // and wait for its turn there.
   const previous = service.specs.get(generation - 1);
@@ -225,7 +250,6 @@ export function changeSiteTable(
   } else {
     const { declared } = service;
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease: true, atMs }, changes);
-    changes.event(`service/${key}`, `changed: version ${service.generation}`);
     dropUnusedSpecs(state, service);
   }
   passValuesOn(state, service, present, changes);

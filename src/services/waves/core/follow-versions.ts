@@ -13,6 +13,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { revisionsIn } from '../../../releases/core/history.ts';
 import { currentSpecOf, isRemoved } from '../../applications/core/members.ts';
 import { APPLICATION_KIND, historyOf } from '../../applications/core/records.ts';
 import { isOfParent } from '../../applications/core/site-history.ts';
@@ -54,11 +55,6 @@ export function followRollouts(state: OrchestratorState, atMs: number, changes: 
     else if (after !== before) storeRollout(state, after, changes);
   }
   updateAssignments(state, atMs, changes);
-}
-
-export function latestVersionOf(state: OrchestratorState, { kind, name }: RolloutTarget): number {
-  if (kind === 'Application') return historyOf(state, name).at(-1)?.version ?? 0;
-  return state.services.get(name)?.generation ?? 0;
 }
 
 function deriveRollout(
@@ -185,7 +181,10 @@ function findRestoredGeneration(
   // The members of an application return through ordinary versions.
   const history = before.kind === 'Application' ? historyOf(state, before.name) : [];
   const latest = history.at(-1);
-  const restored = history.find(({ version }) => version === latest?.sameAs);
+  const earlier = revisionsIn(history.slice(0, -1)).filter(
+    ({ version }) => version === latest?.sameAs,
+  );
+  const restored = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
   const isRestored = isRemoved(service) || latest?.generations[service.key] === service.generation;
   if (!restored || !isRestored) return undefined;
   const generation = restored.generations[service.key] ?? 0;

@@ -8,9 +8,10 @@ import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { entriesOf } from '../../../releases/core/history.ts';
+import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
-import { historyOf } from '../../applications/core/records.ts';
-import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
+import { refuseReturn } from '../../reconcile/core/requests.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
 import { storedStatusOf } from '../../sites/core/site-index.ts';
@@ -18,7 +19,7 @@ import { problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import { canBePinned, clusterOfInstance } from './orders.ts';
 import type { RolloutRecord, RolloutTarget, SitePin } from './records.ts';
-import { servicesOfRollout } from './records.ts';
+import { servicesOfRollout, subjectOfRollout } from './records.ts';
 
 export interface PinRequest extends RolloutTarget {
   readonly type: 'pinSite';
@@ -68,16 +69,12 @@ function findPinnedMembers(
   state: OrchestratorState,
   { kind, name, version }: PinRequest,
 ): SitePin['members'] | undefined {
-  const history = kind === 'Application' ? historyOf(state, name) : [];
-  const generations =
-    kind === 'Service'
-      ? { [name]: version }
-      : history.find((one) => one.version === version)?.generations;
+  const history = entriesOf(state, subjectOfRollout({ kind, name }));
+  const at = history.findLastIndex((one) => one.version === version);
+  const { generations } = history[at] ?? {};
+  // Restarts and changes of values continue a release.
+  const endMs = history[at + 1]?.createdAtMs ?? Number.POSITIVE_INFINITY;
   const members = Object.entries(generations ?? {}).map(([key, first]) => {
-    // Restarts and changes of values continue a version of an application.
-    const next = history.find((one) => one.version === version + 1);
-    const isCurrent = history.at(-1)?.version === version;
-    const endMs = isCurrent ? Number.POSITIVE_INFINITY : (next?.createdAtMs ?? 0);
     const latest = state.services
       .get(key)
       ?.versions?.findLast((one) => one.outcome === 'worked' && one.createdAtMs < endMs);
@@ -90,14 +87,14 @@ function findPinnedMembers(
 }
 
 /** A pin starts the same programs as these rollbacks, so it has to pass their checks. */
-export function findPinRollbacks(state: OrchestratorState, request: PinRequest) {
-  return (findPinnedMembers(state, request) ?? []).map(
-    ({ generation, key }) => ({ type: 'rollbackService', name: key, to: generation }) as const,
-  );
+export function findPinRollbacks(state: OrchestratorState, request: PinRequest): ServiceReturn[] {
+  return (findPinnedMembers(state, request) ?? []).map(({ generation, key: name }) => {
+    const spec = must(state.services.get(name)?.specs.get(generation), 'a pinned spec');
+    return { type: 'serviceReturn', name, spec };
+  });
 }
 
 export function refusePinnedSpecs(state: OrchestratorState, request: PinRequest) {
-  const { quota, refuse } = SERVICE_REQUESTS.rollbackService;
-  const rollbacks = findPinRollbacks(state, request);
-  return rollbacks.map((one) => refuse(state, one) ?? quota(state, one)).find(Boolean) ?? null;
+  const returns = findPinRollbacks(state, request);
+  return returns.map((one) => refuseReturn(state, one)).find(Boolean) ?? null;
 }

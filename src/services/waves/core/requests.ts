@@ -1,6 +1,7 @@
 /** What operators can do to a rollout. */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
+import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { ok } from '../../../core/base/result.ts';
@@ -14,13 +15,16 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { entriesOf, revisionsIn } from '../../../releases/core/history.ts';
+import { findHaltOf } from '../../../releases/core/revisions.ts';
+import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
+import { rollbackService } from '../../../releases/core/rollbacks.ts';
 import { rollbackApplication } from '../../applications/core/application-requests.ts';
-import { historyOf } from '../../applications/core/records.ts';
 import { APPLICATION_REQUESTS } from '../../applications/core/requests.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
-import { hasCanary, promoteCanary, rollbackService } from '../../rollouts/core/release-requests.ts';
-import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
+import { hasCanary, promoteCanary } from '../../rollouts/core/release-requests.ts';
+import { currentVersion, isOnTrial, lastWorking, specOf } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
 import { createPin, findPinRollbacks, refusePinnedSpecs } from './pins.ts';
@@ -69,9 +73,8 @@ export const ROLLOUT_REQUESTS = {
     // The rollback of an application checks its quota itself.
     quota: (state, request) => {
       const rollback = findAbortRollback(state, request);
-      const { quota, refuse } = SERVICE_REQUESTS.rollbackService;
       if (rollback?.type !== 'rollbackService') return null;
-      return refuse(state, rollback) ?? quota(state, rollback);
+      return SERVICE_REQUESTS.rollbackService.refuse(state, rollback);
     },
     apply: withRollout((steering, { action }) => ACTIONS[action](steering)),
   },
@@ -112,16 +115,18 @@ export const ROLLOUT_REQUESTS = {
 export function findStartingRequests(
   state: OrchestratorState,
   request: RolloutRequest,
-): readonly ClientRequest[] {
+): readonly (ClientRequest | ServiceReturn)[] {
   if (request.type === 'pinSite') return findPinRollbacks(state, request);
   const rollback = request.type === 'steerRollout' && findAbortRollback(state, request);
   if (rollback) return [rollback];
   const action = request.type === 'steerRollout' && request.action;
   const services = action === 'pause' ? [] : servicesOfRollout(state, request);
   if (action !== 'abort') return services.map(({ key }) => ({ type: 'startService', name: key }));
-  return services
-    .filter(isOnTrial)
-    .map((one) => ({ type: 'rollbackService', name: one.key, to: lastWorking(one)?.generation }));
+  return services.filter(isOnTrial).map((one) => ({
+    type: 'serviceReturn',
+    name: one.key,
+    spec: specOf(one, must(lastWorking(one), 'a working version')),
+  }));
 }
 
 function withRollout<Request extends RolloutTarget>(
@@ -188,7 +193,7 @@ function promote(steering: Steering): RequestResult {
     return refuse(steering, `is ${halt ? 'halted' : 'paused'}; use tendril rollout resume`);
   const canaries = servicesOfRollout(state, rollout).filter((one) => hasCanary(state, one));
   if (canaries.length > 0) {
-    const isChanged = canaries.map((one) => promoteCanary(one, changes)).includes(true);
+    const isChanged = canaries.map((one) => promoteCanary(state, one, changes)).includes(true);
     return ok({ effect: isChanged ? 'changed' : 'unchanged', name: rollout.name });
   }
   // A repeated command must not skip a wave whose sites are still updating.
@@ -220,7 +225,9 @@ function abort(steering: Steering): RequestResult {
   if (!service || rollout.cause === 'rollback')
     return refuse(steering, 'has no unfinished update; use tendril rollback');
   const { generation, key } = service;
-  const reason = `aborted by ${changes.actor ?? 'an operator'}`;
+  const aborted = `aborted by ${changes.actor ?? 'an operator'}`;
+  const halt = findHaltOf(state, subjectOfRollout(rollout));
+  const reason = halt === undefined ? aborted : `${halt}; ${aborted}`;
   const failure = { do: 'failVersion', service: key, generation, reason } as const;
   applyVersionDecision(state, failure, atMs, changes);
   return ok({ effect: 'changed', name: rollout.name });
@@ -241,10 +248,10 @@ function findAbortRollback(
   const isOpen = (service: ServiceRecord) => currentVersion(service)?.outcome === 'open';
   if (services.some(isOnTrial) || !services.some(isOpen)) return undefined;
   const { kind, members, name } = rollout;
-  if (kind === 'Service')
-    return { type: 'rollbackService', name, to: members[0]?.previous } as const;
-  const previous = historyOf(state, name).findLast(({ generations }) =>
-    members.every(({ key, previous }) => (generations[key] ?? 0) <= previous),
+  const previous = revisionsIn(entriesOf(state, subjectOfRollout(rollout))).findLast(
+    ({ generations }) => members.every(({ key, previous }) => (generations[key] ?? 0) <= previous),
   );
-  return previous && ({ type: 'rollbackApplication', name, to: previous.version } as const);
+  const to = previous?.version;
+  if (kind === 'Service') return { type: 'rollbackService', name, to } as const;
+  return previous && ({ type: 'rollbackApplication', name, to } as const);
 }

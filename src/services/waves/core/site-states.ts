@@ -49,6 +49,8 @@ export type SiteProgress = Pick<RolloutSiteView, 'state' | 'reason' | 'hold' | '
 export interface RolloutSite extends SiteProgress {
   /** False if the rollout changes nothing at the site, which then proves nothing. */
   readonly isAffected: boolean;
+  /** What users see of a site that is not affected, and so counts as active for the waves. */
+  readonly shown?: SiteProgress;
 }
 
 /** A site has the first of these states that one of its services has. */
@@ -82,15 +84,20 @@ export function assessSites(
 ) {
   const { state } = context;
   const sites = new Map<string, RolloutSite>();
-  const unaffected = new Set<string>();
+  const unaffected = new Map<string, SiteProgress>();
   const services = servicesOfRollout(state, rollout);
   const sitesOf = listSitesOnce(context);
   for (const service of services) {
     const isAffected = testAffected(state, rollout, service);
     const untested = findUntested(rollout, service);
+    const isIdle = stopOf(service) !== undefined;
     for (const [path, progress] of assessService(service, context, sitesOf, budget)) {
       const name = path || state.name;
-      if (!untested && !isAffected(path)) unaffected.add(name);
+      if (!untested && !isAffected(path))
+        unaffected.set(
+          name,
+          isIdle ? (unaffected.get(name) ?? ACTIVE) : worstOf(unaffected.get(name), progress),
+        );
       else
         sites.set(name, worstOf(sites.get(name), { isAffected: true, ...progress, ...untested }));
     }
@@ -102,7 +109,8 @@ export function assessSites(
     !rollout.progress.isComplete && wavePolicyOf(rollout) && services.some(isAdded)
       ? { state: 'skipped', reason: 'has none of the added services', isAffected: true }
       : { ...ACTIVE, isAffected: false };
-  for (const name of unaffected) if (!sites.has(name)) sites.set(name, rest);
+  for (const [name, shown] of unaffected)
+    if (!sites.has(name)) sites.set(name, rest.isAffected ? rest : { ...rest, shown });
   const pins = new Map(rollout.pins.map(({ site, version }) => [site, version]));
   const longest = Math.max(0, ...[...pins.keys()].map(({ length }) => length));
   for (const name of new Set([...sites.keys(), ...pins.keys()])) {
@@ -302,7 +310,7 @@ export function reportOutcomes(
   const kept = copies.filter(({ leaving }) => leaving === null);
   const hasSites = () => [...state.children.keys()].some((one) => pathOfChild(state, one) !== '');
   if (!isForEachPlace(currentSpecOf(service)) || !hasSites()) return {};
-  const rollback = ownRollbackOf(service);
+  const rollback = ownRollbackOf(context.state, service);
   const outcomes = new Map<string, SiteOutcome>();
   const add = (site: string, { reason, state }: SiteProgress) => {
     if (site !== '' && !isSitePath(site)) return;

@@ -7,10 +7,8 @@
  *    all members of its last trial, or none of them.
  */
 import { must } from '../../../core/base/assert.ts';
-import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { historyOf, storeHistory } from '../../applications/core/records.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { membersWith } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -85,21 +83,9 @@ export function judgeSoak(plan: ServicePlan): boolean {
 }
 
 /** Withdraws the verdict on a soaking version, so that no later rollback returns to it. */
-export function reopenTrial(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  atMs: number,
-  changes: Changes,
-): void {
-  const members = service.soaking ? findSoakingMembers(state, service) : [];
-  for (const one of members) {
+export function reopenTrial(state: OrchestratorState, service: ServiceRecord): void {
+  for (const one of service.soaking ? findSoakingMembers(state, service) : []) {
     must(currentVersion(one), 'a version').outcome = 'open';
     one.soaking = undefined;
   }
-  const key = service.application;
-  if (members.length === 0 || key === undefined) return;
-  const versions = historyOf(state, key).filter(
-    ({ generations }) => generations[service.key] !== service.generation,
-  );
-  storeHistory(state, { key, versions, atMs }, changes);
 }

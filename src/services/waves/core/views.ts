@@ -7,22 +7,17 @@ import {
   type RolloutSiteView,
   type RolloutView,
 } from '../../../core/model/rollouts/view-schema.ts';
-import { depthOfSite } from '../../../core/model/sites/site-path.ts';
-import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import type { ApplicationVersion } from '../../applications/core/records.ts';
-import { historyOf } from '../../applications/core/records.ts';
+import { commitOfRelease, releaseOf } from '../../../releases/core/numbers.ts';
+import { releaseAtSite } from '../../../releases/core/running.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
-import { SiteIndex } from '../../sites/core/site-index.ts';
-import { latestVersionOf } from './follow-versions.ts';
-import { clusterOfInstance } from './orders.ts';
 import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
-import { servicesOfRollout, wavePolicyOf } from './records.ts';
+import { servicesOfRollout, subjectOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';
-import { assessSites, findOverviewEntry } from './site-states.ts';
+import { assessSites } from './site-states.ts';
 import { judgeWave } from './waves.ts';
 
 type WaveView = RolloutView['waves'][number];
@@ -31,13 +26,14 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
   const { state } = context;
   const { isUrgent, kind, name, progress, startedAtMs } = rollout;
   const sites = assessSites(rollout, context);
-  const version = latestVersionOf(state, rollout);
-  const history = kind === 'Application' ? historyOf(state, name) : [];
-  const commitOf = (number: number | null) =>
-    history.find((one) => one.version === number)?.commit?.id;
+  const subject = subjectOfRollout(rollout);
+  const services = servicesOfRollout(state, rollout);
+  const version = services[0] ? releaseOf(state, services[0]) : 0;
+  const commitOf = (release: number | null) => commitOfRelease(state, subject, release)?.id;
   const siteView = (path: string): RolloutSiteView => {
-    const { isAffected: _, ...site } = must(sites.get(path), path);
-    const running = site.state === 'active' ? version : findRunningVersion(rollout, path, context);
+    const { isAffected: _, shown, ...own } = must(sites.get(path), path);
+    const site = shown ?? own;
+    const running = site.state === 'active' ? version : releaseAtSite(path, services, context);
     return { name: path, ...site, version: running, commit: commitOf(running) };
   };
   const overall = describeRollout(rollout, [...sites.values()], context);
@@ -103,43 +99,12 @@ function describeRollout(
   const isLatest = services.map((one) => currentVersion(one)?.createdAtMs === latestMs);
   const failure =
     cause === 'rollback' && views.find((one, at) => one.failedUpdate && isLatest[at])?.failedUpdate;
-  const summary = `${count('active')} of ${sites.length} sites run this version`;
+  const { length: running } = sites.filter((one) => (one.shown ?? one).state === 'active');
+  const summary = `${running} of ${sites.length} sites run this version`;
   const reason = [failure ? failure.reason : waiting, summary].filter(Boolean).join('; ');
   const isOpen = wavePolicyOf(rollout) ? !progress.isComplete : count('active', 'pinned') === 0;
   const isBusy = count('queued', 'staging', 'staged', 'updating') > 0;
   if (!isBusy && !(sites.length > 0 && (isOpen || services.some(isOnTrial))))
     return { state: 'complete', reason };
   return { state: cause === 'rollback' ? 'rolling-back' : 'progressing', reason };
-}
-
-function findRunningVersion(rollout: RolloutRecord, path: string, context: ViewContext) {
-  const { state } = context;
-  const status = context.local(SiteIndex).statusOf(path);
-  const depth = depthOfSite(path);
-  const isServing = (one: InstanceRecord) =>
-    one.child !== null &&
-    clusterOfInstance(state, one) === '' &&
-    one.leaving === null &&
-    !one.isStaging;
-  const running = servicesOfRollout(state, rollout).flatMap((service) => {
-    const generation =
-      path === state.name
-        ? state.instancesOf(service.key).find(isServing)?.generation
-        : findOverviewEntry(status, depth, service)?.version;
-    return generation === undefined ? [] : { key: service.key, generation };
-  });
-  if (running.every(({ generation }) => generation === null)) return null;
-  if (rollout.kind === 'Service') return running[0]?.generation ?? null;
-  const isRunning = ({ generations }: ApplicationVersion) =>
-    running.every(({ generation, key }) => {
-      const first = generations[key];
-      return first === undefined ? generation === null : first <= (generation ?? 0);
-    });
-  const pinned = rollout.pins.find(({ site }) => site === path)?.version;
-  const matching = historyOf(state, rollout.name).filter(isRunning);
-  // A site does not list the members that were added after its pinned version.
-  const isAsPinned = (one: ApplicationVersion) =>
-    one.version === pinned &&
-    running.every(({ key }) => one.generations[key] === matching.at(-1)?.generations[key]);
-  return (matching.find(isAsPinned) ?? matching.at(-1))?.version ?? null;
 }

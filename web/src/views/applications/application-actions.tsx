@@ -1,21 +1,14 @@
-/** The buttons that change all members of an application. */
-import { useState } from 'preact/hooks';
 import type { Permission } from '../../../../src/core/access/permissions.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
-import {
-  ActionButton,
-  ActionDialog,
-  type Closable,
-  DialogButton,
-} from '../../actions/action-dialog.tsx';
+import { ActionButton } from '../../actions/action-dialog.tsx';
 import {
   deleteApplication,
   operateApplication,
   rollBackApplication,
 } from '../../actions/actions.ts';
+import { RollbackButton } from '../../actions/rollback-dialog.tsx';
 import { may } from '../../state/user.ts';
 import type { LiveApplication } from './live-application.ts';
-import { describeCause, findRollbackChoices, versionCondition } from './versions.ts';
 
 /** What a rollback or a deletion needs for each kind of member, besides `services.write`. */
 const WRITE_PERMISSIONS: Readonly<Record<string, Permission>> = {
@@ -69,10 +62,8 @@ export function ApplicationActions({ application }: ApplicationActionsProps) {
           )}
         </>
       )}
-      {mayWriteAll && versions.length > 1 && (
-        <DialogButton label="Roll back">
-          {(close) => <RollbackDialog application={application} onClose={close} />}
-        </DialogButton>
+      {mayWriteAll && (
+        <RollbackButton name={name} history={versions} actionFor={rollBackApplication} />
       )}
       {mayWriteAll && owner === 'user' && (
         <ActionButton verb="Delete" subject={name} action={deleteApplication(name)} isDestructive>
@@ -83,33 +74,5 @@ export function ApplicationActions({ application }: ApplicationActionsProps) {
         </ActionButton>
       )}
     </>
-  );
-}
-
-function RollbackDialog({ application, onClose }: ApplicationActionsProps & Closable) {
-  const { name, version: current } = application;
-  const { earlier, suggested } = findRollbackChoices(application);
-  const [to, setTo] = useState(suggested?.version ?? 1);
-  return (
-    <ActionDialog
-      verb="Roll back"
-      subject={name}
-      action={rollBackApplication(name, to)}
-      onClose={onClose}
-    >
-      <label>
-        Version
-        <select autofocus value={to} onChange={(event) => setTo(Number(event.currentTarget.value))}>
-          {earlier.map((one) => (
-            <option key={one.version} value={one.version}>
-              {one.version}, {versionCondition(one, current).label}: {describeCause(one)}
-            </option>
-          ))}
-        </select>
-      </label>
-      <p class="muted">
-        The whole application returns to this version. Data in volumes is not rolled back.
-      </p>
-    </ActionDialog>
   );
 }

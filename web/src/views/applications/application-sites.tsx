@@ -65,7 +65,7 @@ export function ApplicationSites({ application }: { readonly application: LiveAp
     return {
       site,
       condition: site.state === 'online' ? worst.condition : siteCondition(site),
-      version: findVersionAtSite(application, members),
+      version: findVersionAtSite(members),
       reason: reason && `${name}: ${reason}`,
     };
   });

@@ -6,7 +6,7 @@ import type {
 } from '../../../../src/services/applications/core/view-schema.ts';
 import { isCoveredByApplication } from './failed-updates.ts';
 import { describeReadyServices, withLiveServices } from './live-application.ts';
-import { findRollbackChoices, findVersionAtSite } from './versions.ts';
+import { findVersionAtSite } from './versions.ts';
 
 function service(name: string, fields: Partial<ServiceView> = {}): ServiceView {
   const usual = {
@@ -58,42 +58,16 @@ describe('the state of an application', () => {
   });
 });
 
-describe('the version at a site', () => {
-  // Version 2 changes till after db was restarted, 3 adds mail, and 4 removes db.
-  const versions = history(
-    { generations: { db: 1, till: 2 } },
-    { generations: { db: 2, till: 3 } },
-    { generations: { db: 2, till: 3, mail: 2 } },
-    { generations: { till: 3, mail: 2 } },
-  );
-  const find = (generations: Record<string, number | null>, spread = false) =>
-    findVersionAtSite(
-      { services: [], spec: { spread, resources: [] }, versions },
-      Object.entries(generations).map(([name, version]) => ({ name, version })),
-    );
+const hold = { cause: 'release', isStaged: true, reason: '' } as const;
 
-  test.each([
-    [{ db: 1, till: 2 }, 1],
-    [{ db: 2, till: 2 }, 1],
-    [{ db: 2, till: 3 }, 2],
-    [{ db: 2, till: 3, mail: null }, 2],
-    [{ db: 2, till: 3, mail: 2 }, 3],
-    [{ till: 4, mail: 2 }, 4],
-    [{ db: 1, till: 1 }, null],
-    [{ db: null }, null],
-  ])('with %j is %j', (generations, version) => {
-    expect(find(generations)).toBe(version);
-  });
-
-  test('needs only some of the services if they may spread', () => {
-    expect(find({ db: 2, till: 3 }, true)).toBe(3);
-  });
-});
-
-test('a rollback suggests the last working version that differs from the current one', () => {
-  const versions = history({}, {}, { outcome: 'failed' }, { sameAs: 2 });
-  const { earlier, suggested } = findRollbackChoices({ versions });
-  expect([earlier.map(({ version }) => version), suggested?.version]).toEqual([[3, 2, 1], 1]);
+test.each([
+  [[{ version: 2 }, { version: 2 }], 2],
+  [[{ version: 3 }, { version: 2 }], 2],
+  [[{ version: 2 }, { version: null }], null],
+  [[{ version: 2 }, { version: null, hold }], 2],
+  [[], null],
+])('a site whose members run %j has version %s', (members, version) => {
+  expect(findVersionAtSite(members)).toBe(version);
 });
 
 test('the failed update of a member is not a problem beside that of its application', () => {

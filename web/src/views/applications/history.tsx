@@ -4,27 +4,29 @@ import type {
   MemberChange,
 } from '../../../../src/services/applications/core/view-schema.ts';
 import './applications.css';
+import { describeCause } from '../../../../src/cli/texts/services.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Commit } from './git-source.tsx';
-import { describeCause, versionCondition } from './versions.ts';
+import { versionCondition } from './versions.ts';
 
 export function ApplicationHistory({ application }: { readonly application: ApplicationView }) {
-  const { version: current, versions } = application;
-  if (versions.length === 0) return <Empty title="No version has worked here yet" />;
+  const { versions } = application;
+  if (versions.length === 0) return <Empty title="No history" />;
   return (
     <ol class="card history" aria-label="History">
-      {versions.toReversed().map((one) => (
-        <li key={one.version}>
+      {versions.toReversed().map((one, at) => (
+        <li key={versions.length - at}>
           <div class="result-head">
-            <strong>Version {one.version}</strong>
-            <Badge {...versionCondition(one, current)} />
+            <strong>Version {one.version || '-'}</strong>
+            <Badge {...versionCondition({ ...one, isPresent: at === 0 })} />
             <span class="muted">
-              {describeCause(one)} <Age sinceMs={one.createdAtMs} /> ago
+              {describeCause(one)} {one.author && `by ${one.author}`}{' '}
+              <Age sinceMs={one.createdAtMs} /> ago
             </span>
           </div>
-          {one.commit && <Commit {...one.commit} />}
+          {one.cause === 'apply' && one.commit && <Commit {...one.commit} />}
           {one.reason && <p>{one.reason}</p>}
           {one.changes.map((change) => (
             <Change key={`${change.kind}/${change.name}`} {...change} />

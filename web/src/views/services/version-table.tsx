@@ -1,13 +1,10 @@
-/** The versions of a service. During a rollout, instances move from one row to the next. */
-import { versionState } from '../../../../src/cli/texts/services.ts';
 import type { InstanceView, VersionView } from '../../../../src/core/model/views/views.ts';
 import { stateColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { versionCondition } from '../applications/versions.ts';
 import { groupInstances } from './sites.ts';
-
-const HEALTH_OF_TONE = { good: 'good', warn: 'busy', bad: 'bad' } as const;
 
 interface VersionTableProps {
   /** The service's versions, oldest first. */
@@ -17,14 +14,13 @@ interface VersionTableProps {
 
 export function VersionTable({ versions, instances }: VersionTableProps) {
   const groups = groupInstances(instances, ({ generation }) => generation);
-  const groupOf = ({ generation }: VersionView) => groups.find(({ key }) => key === generation);
+  // A rollback or a setting repeats a number, and the instances belong to its last row.
+  const groupOf = (row: VersionView) =>
+    groups.find(({ key }) => versions.findLast(({ generation }) => generation === key) === row);
   const columns: readonly TableColumn<VersionView>[] = [
     { title: 'Version', width: '4.25rem', value: ({ generation }) => generation },
     {
-      ...stateColumn((version: VersionView) => {
-        const { text, tone } = versionState(version);
-        return { label: text, health: tone ? HEALTH_OF_TONE[tone] : 'idle' };
-      }),
+      ...stateColumn<VersionView>(versionCondition),
       width: '6.5rem',
     },
     {
@@ -53,7 +49,7 @@ export function VersionTable({ versions, instances }: VersionTableProps) {
       label="versions"
       rows={versions.toReversed()}
       columns={columns}
-      keyOf={({ generation }) => generation}
+      keyOf={(row) => versions.indexOf(row)}
       empty={<Loading />}
     />
   );
