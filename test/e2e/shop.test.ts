@@ -253,7 +253,7 @@ test('a bad release is rolled back in the first wave, and goes no further', OPTI
   await untilOutput(listStarts('ulm'), 'bad\nsecond\n$');
 
   await tendril('rollout abort shop');
-  await untilStatus(`complete.*graz +active +${second + 2}`);
+  await untilStatus(`complete.*graz +active +${second}`);
   await expectReleases('second', 'second');
   expect(await tendril(listStarts('graz'))).toBe(startsAtGraz);
   await expectSales(SALES);
@@ -267,7 +267,7 @@ test('a pin returns one shop to an earlier release', OPTIONS, async () => {
   await expectReleases('first', 'second');
 
   await tendril('rollout unpin shop --site graz');
-  await untilStatus(`complete.*graz +active +${second + 2}`);
+  await untilStatus(`complete.*graz +active +${second}`);
   await expectReleases('second', 'second');
   await expectSales(SALES);
   const { items } = JSON.parse(await tendril('rollout status -o json'));

@@ -102,7 +102,7 @@ describe('one number', () => {
     const fleet = await WaveFleet.start(PATHS, WAVES);
     await release(fleet, '2');
     expectReleases(fleet, { a: 2, b: 1, 'south/c': 1 });
-    fleet.world.network.isolate?.('b');
+    fleet.cutOff('b');
     await release(fleet, '3');
     expectReleases(fleet, { a: 3, b: 1, 'south/c': 1 });
   });

@@ -53,7 +53,7 @@ test('host-access/allowed-or-permitted: a developer cannot enter an instance by 
   await site.until('the developer enters the new version', enters, BOUND_MS);
 }, 360_000);
 
-test('access/checked-when-applied: concurrent rollbacks do not reach a privileged version', async () => {
+test('releases/rollback-rejects: concurrent rollbacks do not reach a privileged version', async () => {
   const created = await succeed('user', 'create', 'bob', '--role', 'developer', '-o', 'json');
   const target = { ...(await site.target('root')), token: JSON.parse(created).token };
   const bob = new FullClient(new ApiTransport(target, new AbortController().signal));
@@ -71,6 +71,7 @@ test('access/checked-when-applied: concurrent rollbacks do not reach a privilege
   const times = <T>(send: () => Promise<T>) => Promise.allSettled(Array.from({ length: 4 }, send));
   await times(() => bob.versions('door'));
   const results = await times(() => bob.rollback('door'));
-  const codes = results.map((one) => (one.status === 'rejected' ? one.reason.code : 'ok'));
-  expect(codes.sort()).toEqual(['forbidden', 'forbidden', 'forbidden', 'ok']);
+  const effects = results.map((one) => (one.status === 'rejected' ? one.reason : one.value.effect));
+  expect(effects.sort()).toEqual(['changed', 'unchanged', 'unchanged', 'unchanged']);
+  await expect(bob.rollback('door', 1)).rejects.toMatchObject({ code: 'forbidden' });
 }, 360_000);

@@ -32,7 +32,7 @@ async function describeResult(
   const version = await unlessForbidden(reading, 0);
   if (effect !== 'unchanged')
     return `rolling back to ${version ? `version ${version}` : 'an earlier version'}`;
-  return `unchanged: it is already on ${version ? `version ${version}` : 'that version'}; to go back further, add --to`;
+  return `unchanged: it is already on ${version ? `version ${version}` : 'that version'}`;
 }
 
 /** The orchestrator does not know the user's time zone, so a date is sent as an instant. */

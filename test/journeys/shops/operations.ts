@@ -306,13 +306,13 @@ async function rollBackProject(journey: Journey, service: ShopService): Promise<
 async function restartOnce(journey: Journey, restarted: ShopService): Promise<void> {
   const { application, chain, timeline } = journey;
   const service = nameOf(restarted, application.format);
-  const readGeneration = async () => {
+  const readRevision = async () => {
     const services = await chain.list<ServiceView>('services');
-    return services.find(({ name }) => name === service)?.generation;
+    return services.find(({ name }) => name === service)?.revisedAtMs;
   };
-  const before = await readGeneration();
+  const before = await readRevision();
   await timeline.retry('the restart is accepted', async () => {
-    if ((await readGeneration()) === before) await chain.tryTendril('restart', service);
+    if ((await readRevision()) === before) await chain.tryTendril('restart', service);
   });
 }
 

@@ -159,7 +159,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   expect(await runCommand(await confirmAction(scaleDown))).toContain('already scaled to 0');
   const rollback = await confirmAction(await openDialog(page, 'Roll back'));
   await rowsWith(page, 'versions', 'as version 1').waitFor();
-  expect(await runCommand(rollback)).toBe('service/web unchanged\n');
+  expect(await runCommand(rollback)).toBe('service/web unchanged: it is already on version 1\n');
   const restart = await confirmAction(await openDialog(page, 'Restart'));
   await rowsWith(page, 'versions', 'restarted').waitFor();
   expect(await runCommand(restart)).toBe('service/web restarting\n');
@@ -327,7 +327,7 @@ test('shows an application with its sites and history, and operates it as a whol
   await rowsWith(page, 'services', 'shop-mail').waitFor({ state: 'detached' });
   const changes = await versions.first().textContent();
   expect(changes).toMatch(
-    /Applied by \S+.*- env.COLOUR: red\n\+ env.COLOUR: blue\n.*shop-mail removed/s,
+    /applied by \S+.*- env.COLOUR: red\n\+ env.COLOUR: blue\n.*shop-mail removed/s,
   );
   expect(changes).not.toContain('key-');
   await expectAccessible();
@@ -339,7 +339,7 @@ test('shows an application with its sites and history, and operates it as a whol
   await untilCurrent(2);
 
   const rollback = await confirmAction(await openDialog(page, 'Roll back'));
-  await untilCurrent(3);
+  await untilCurrent(1);
   expect(await runCommand(rollback)).toContain('unchanged');
   await confirmAction(await openDialog(page, 'Stop'));
   await untilState('stopped');

@@ -53,7 +53,7 @@ const APPLY = ['apply', '-f', 'shop', ...WAIT];
 
 function untilVersion(version: number): Promise<unknown> {
   const hasWorked = async () =>
-    JSON.parse(await run('ulm', 'history', 'shop', '-o', 'json')).items.length >= version;
+    new RegExp(`^${version} +current`, 'm').test(await run('ulm', 'history', 'shop'));
   return site.until(`version ${version} has worked at the site`, hasWorked, BOUND_MS);
 }
 
@@ -103,7 +103,7 @@ application/shop is running
   expect(failed.stderr).toMatch(/shop-migrate.*exit/);
   await run('root', 'restart', 'shop/web', ...WAIT);
   const again = await site.cli('--context', 'root', 'rollback', 'shop');
-  expect(again.stderr).toContain('application/shop has already been rolled back automatically');
+  expect(again.stdout).toBe('application/shop unchanged: it is already on version 2\n');
 
   await site.root.kill();
   expect(await run('ulm', 'get', 'apps', '-o', 'name')).toBe('application/shop\n');

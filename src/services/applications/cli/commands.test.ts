@@ -50,7 +50,7 @@ test('apply and diff name each member that changes, and history has the values',
   expect(await outputOf('rollback shop')).toBe('application/shop rolling back to version 1\n');
   const history = await outputOf('history app shop');
   expect(history).toContain('  service/shop-web changed\n    image: web:1 -> web:2\n');
-  expect(history).toMatch(/^3 .* rollback to version 1$/m);
+  expect(history).toMatch(/^2 +rejected .* applied\n.*^1 .* rollback$/ms);
 });
 
 test('history names a changed file, and it and describe fit into 80 columns', async () => {

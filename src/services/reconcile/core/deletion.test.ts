@@ -56,7 +56,7 @@ test.each([{}, VOLUME])('online sites get the new service at once: %j', (more) =
     running: 1,
     reason: expect.stringContaining('ulm'),
   });
-  expect(versionViews(root.record)).toHaveLength(1);
+  expect(versionViews(root.record, root.core.viewContext(root.nowMs))).toHaveLength(1);
   expect(root.request({ type: 'rollbackService', name: 'web' })).toMatchObject({ ok: false });
 
   root.cluster('ulm', ['box']);

@@ -54,8 +54,12 @@ class Release {
     return serviceView(this.service, this.site.core.viewContext(this.site.nowMs));
   }
 
+  get history() {
+    return versionViews(this.service, this.site.core.viewContext(this.site.nowMs));
+  }
+
   get versions(): string[] {
-    return versionViews(this.service).map(
+    return this.history.map(
       ({ generation, outcome, isPresent }) => `${generation} ${outcome}${isPresent ? ' *' : ''}`,
     );
   }
@@ -69,7 +73,7 @@ describe('an update that fails', () => {
     expect(release.ids).toEqual(['web-1', 'web-2', 'web-3']);
     release.run(40_000, 2);
     expect(release.ids).toEqual(['web-1', 'web-2']);
-    expect(release.versions).toEqual(['1 worked', '2 failed', '3 worked *']);
+    expect(release.versions).toEqual(['1 worked', '2 failed', '1 worked *']);
     expect(release.view).toMatchObject({
       phase: 'RUNNING',
       failedUpdate: { generation: 2, reason: 'web-3 was not ready for 60 s: no answer' },
@@ -134,7 +138,7 @@ describe('an update that fails', () => {
     release.run(10_000, 2);
     release.apply(broken);
     release.run(25_000);
-    expect(release.versions).toEqual(['1 worked', '2 failed', '3 worked', '4 worked *']);
+    expect(release.versions).toEqual(['1 worked', '2 failed', '1 open', '3 worked *']);
     expect(release.view.failedUpdate).toBeNull();
   });
 });
@@ -275,7 +279,7 @@ test('a restart replaces all instances, one after the other', () => {
   expect(release.ids).toEqual(['web-1', 'web-2', 'web-3']);
   release.run(20_000);
   expect(release.ids).toEqual(['web-3', 'web-4']);
-  expect(versionViews(release.service).at(-1)?.change).toBe('restarted');
+  expect(release.history.at(-1)?.change).toBe('restarted');
 });
 
 test('the versions of a service are in its snapshot', () => {

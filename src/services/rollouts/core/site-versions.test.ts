@@ -33,7 +33,7 @@ class Shop {
       from: this.#sent,
       to: ++this.#sent,
       more: false,
-      set: [{ id: 'db-1', service: 'db', spec, version, ...more }],
+      set: [{ id: 'db-1', service: 'db', spec, version, release: version, ...more }],
       unset: [],
       heartbeatMs: 1_000,
     };
@@ -247,7 +247,7 @@ describe('the root', () => {
     expect(viewOf(root)).toMatchObject({
       generation: 2,
       phase: 'DEGRADED',
-      halted: 'ulm rolled back version 2: it crashed',
+      halted: 'ulm rolled back: it crashed',
     });
   });
 
@@ -286,14 +286,15 @@ describe('the root', () => {
   });
 });
 
-it("lists the parent's number for each version in the history of a site", () => {
+it("the history of a site has the parent's numbers (releases/one-number)", () => {
   const shop = new Shop();
   shop.assign(5, 'bad');
   shop.run(12_000);
-  const history = versionViews(must(shop.site.core.state.services.get('parent:db'), 'db'));
-  expect(history.map(({ generation, parentVersion }) => [generation, parentVersion])).toEqual([
-    [1, 1],
-    [2, 5],
-    [3, 1],
+  const context = shop.site.core.viewContext(shop.site.nowMs);
+  const history = versionViews(must(context.state.services.get('parent:db'), 'db'), context);
+  expect(history.map(({ cause, generation }) => `${generation} ${cause}`)).toEqual([
+    '1 apply',
+    '5 apply',
+    '1 failure',
   ]);
 });

@@ -273,7 +273,7 @@ describe('a change (values/affected-sites-only)', () => {
     change(fleet);
     fleet.run();
     expect(fleet.sent).toEqual({ graz: sent.graz, ulm: (sent.ulm ?? 0) + 1 });
-    expect(fleet.service).toMatchObject({ generation: 2, phase: 'RUNNING' });
+    expect(fleet.service).toMatchObject({ generation: 1, phase: 'RUNNING' });
   });
 
   it('that makes a secret differ by site for the first time leaves the others alone', () => {
@@ -295,7 +295,7 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.key('jena', 'key-jena');
     fleet.apply('Site', 'jena', {});
     fleet.join('jena');
-    expect(fleet.service.generation).toBe(2);
+    expect(fleet.root.core.state.services.get('pos')?.generation).toBe(2);
     fleet.root.request({ type: 'rollbackService', name: 'pos' });
     fleet.run();
     expect(specOn(fleet.root, 'jena')).toMatchObject({ command: ['pos'] });
@@ -320,14 +320,17 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.key('ulm', 'key-3');
     fleet.run();
     expect(fleet.env('KEY').ulm).toBe('key-3');
-    expect(fleet.service.generation).toBe(3);
+    expect(fleet.root.core.state.services.get('pos')?.generation).toBe(3);
   });
 
   it('is rolled back if it fails, and does not return with the change of another site', () => {
     const fleet = shops();
     fleet.key('ulm', 'crash');
     fleet.run();
-    expect(fleet.service.failedUpdate).toMatchObject({ generation: 2 });
+    expect(fleet.service.failedUpdate).toMatchObject({
+      generation: 1,
+      reason: expect.stringContaining('after the change of secret/payment-ulm'),
+    });
     fleet.key('graz', 'key-graz');
     fleet.run();
     expect(fleet.env('KEY')).toEqual({ graz: 'key-graz', ulm: 'key-ulm' });
@@ -349,7 +352,7 @@ describe('a change (values/affected-sites-only)', () => {
     expect(fleet.key('graz', 'key-graz')).toBe('unchanged');
   });
 
-  it('is not undone for newer sites by a rollback to a version with a shared secret', () => {
+  it('is not undone by a rollback to a release from the time of a shared secret', () => {
     const fleet = new Fleet('ulm');
     fleet.apply('Secret', 'payment', { data: { KEY: 'key-shared' } });
     fleet.pos(PAYMENT);
@@ -361,10 +364,13 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.delete('Secret', 'payment');
     fleet.run(1_000);
     for (const site of ['jena', 'thief']) fleet.join(site);
+    fleet.pos({ ...PAYMENT, command: ['pos2'] });
+    fleet.run(40_000);
+    expect(fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 })).toMatchObject({
+      value: { effect: 'changed' },
+    });
     fleet.run();
-    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 });
-    fleet.run();
-    expect(fleet.env('KEY')).toEqual({ ulm: 'key-shared', jena: 'key-jena', thief: undefined });
+    expect(fleet.env('KEY')).toEqual({ ulm: 'key-ulm', jena: 'key-jena', thief: undefined });
   });
 
   it.each([
@@ -387,12 +393,13 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.apply('Site', 'graz', {}, { pay: 'no' });
     fleet.reconnect();
     fleet.run(40_000);
-    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 2 });
+    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 });
     fleet.run(40_000);
+    expect(fleet.service.generation).toBe(1);
     expect(fleet.env('KEY')).toEqual({ graz: fallback ?? 'key-stolen', ulm: 'key-rotated' });
   });
 
-  it('is rolled back below a region only to a Secret that the site still gets', () => {
+  it('is not undone below a region by a rollback', () => {
     const fleet = new Fleet('south');
     const rotate = (KEY: string) =>
       fleet.apply('Secret', 'paying', { provides: 'payment', sites: 'pay=yes', data: { KEY } });
@@ -405,12 +412,13 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.run();
     declare('chur', 'no');
     rotate('key-new');
+    fleet.pos({ ...PAYMENT, command: ['pos2'] });
     fleet.run();
     fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 });
     fleet.run();
     const spec = must(specOn(fleet.root, 'south'), 'a spec');
     const keysOf = (site: string) => JSON.stringify(specForChild(spec, site)).match(/key-\w+/g);
-    expect(['bern', 'chur'].map(keysOf)).toEqual([['key-old'], ['key-default']]);
+    expect(['bern', 'chur'].map(keysOf)).toEqual([['key-new'], ['key-default']]);
   });
 
   it('does not let sites that missed an earlier version update all at once', () => {
