@@ -14,6 +14,6 @@ export const allLimits: Record<string, number> = { ...limits };
 for (const path of paths.filter((path) => path.startsWith('features/')))
   Object.assign(allLimits, ...Object.values<object>(await import(join(SRC, path))));
 // These limits have short names, such as `values`, that only make sense with their group's name.
-for (const path of paths.filter((path) => /^(services|core\/model)\//.test(path)))
+for (const path of paths.filter((path) => /^(releases|services|core\/model)\//.test(path)))
   for (const [group, values] of Object.entries<object>(await import(join(SRC, path))))
     for (const [name, value] of Object.entries(values)) allLimits[`${group}.${name}`] = value;

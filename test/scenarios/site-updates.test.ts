@@ -323,7 +323,7 @@ it.each([
       await fleet.run(3 * SECOND);
     }
     await fleet.run(40 * SECOND);
-    expect([fleet.versions(), fleet.view.generation]).toEqual([['1'], 3]);
+    expect([fleet.versions(), fleet.view.generation]).toEqual([['1'], 1]);
     expect(fleet.view.failedUpdate?.reason).toMatch(/has failed 5 times: exited with code 1/);
   },
 );

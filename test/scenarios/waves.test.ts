@@ -224,7 +224,7 @@ describe('a failing version', () => {
     expect(fleet.running()).toBe('a:22 b:11 c:11');
     await fleet.steer('promote');
     await closeWindows(fleet, ['a', 'b', 'c'], 600);
-    await fleet.send({ type: 'rollbackApplication', name: 'shop' });
+    await fleet.send({ type: 'rollbackApplication', name: 'shop', to: 1 });
     expect(fleet.running()).toBe('a:11 b:11 c:11');
   });
 });

@@ -311,7 +311,7 @@ describe('a change (values/affected-sites-only)', () => {
     expect(fleet.env('KEY').graz).toBe('key-default');
     fleet.run();
     expect(fleet.env('KEY')).toEqual({ graz: 'key-graz-2', ulm: 'key-ulm-2' });
-    expect(fleet.service.generation).toBe(2);
+    expect(fleet.root.core.state.services.get('pos')?.generation).toBe(2);
   });
 
   it('makes another version for a site that has the first (values/sent-specs-are-final)', () => {

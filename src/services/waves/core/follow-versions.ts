@@ -13,9 +13,9 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { revisionsIn } from '../../../releases/core/history.ts';
+import { entriesOf, revisionsIn } from '../../../releases/core/history.ts';
 import { currentSpecOf, isRemoved } from '../../applications/core/members.ts';
-import { APPLICATION_KIND, historyOf } from '../../applications/core/records.ts';
+import { APPLICATION_KIND } from '../../applications/core/records.ts';
 import { isOfParent } from '../../applications/core/site-history.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, differsOnlyInRows } from '../../values/core/child-specs.ts';
@@ -178,8 +178,8 @@ function findRestoredGeneration(
   const { previous = 0 } = memberIn(before, service) ?? {};
   const { outcome, sameAs } = currentVersion(service) ?? {};
   if (sameAs !== undefined) return outcome === 'worked' || sameAs === previous ? sameAs : undefined;
-  // The members of an application return through ordinary versions.
-  const history = before.kind === 'Application' ? historyOf(state, before.name) : [];
+  // The members of an application, and old releases, return through ordinary versions.
+  const history = entriesOf(state, subjectOfRollout(before));
   const latest = history.at(-1);
   const earlier = revisionsIn(history.slice(0, -1)).filter(
     ({ version }) => version === latest?.sameAs,
