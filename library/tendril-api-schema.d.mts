@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 344c861e5356df19ac4222d8ded01a86efe434ae33de0897d6ac1530ab152df8
+// 39d7a9686f4f607925d416c618e3b53adab7215fb820e05d19deb5ee4636f80b
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -3819,6 +3819,7 @@ export interface components {
       level?: number;
       application?: string;
       generation: number;
+      revisedAtMs?: number;
       phase: "REQUESTED" | "STARTING" | "SCALING" | "MIGRATING" | "UPDATING" | "RUNNING" | "COMPLETED" | "DEGRADED" | "FAILED" | "STOPPING" | "STOPPED" | "TERMINATED";
       reason: string;
       wanted: number;
@@ -7009,7 +7010,7 @@ export interface components {
       };
       spec: components["schemas"]["Shared_c2fef7bd"];
     };
-    Shared_5aafea00: {
+    Shared_e7ecc33a: {
       version: number;
       createdAtMs: number;
       author?: string;
@@ -7018,9 +7019,12 @@ export interface components {
         author: string;
         subject: string;
       };
-      cause: "apply" | "rollback" | "failure";
+      cause: "apply" | "rollback" | "failure" | "settings" | "restart";
       sameAs?: number;
+      setting?: string;
       outcome: "open" | "worked" | "failed";
+      isRejected?: true;
+      isRollbackTarget?: true;
       reason?: string;
       generations: {
         [key: string]: number;
@@ -7036,7 +7040,7 @@ export interface components {
         }[];
       }[];
     };
-    Shared_71d3c780: {
+    Shared_f4abec2d: {
       name: string;
       labels: {
         [key: string]: string;
@@ -7068,7 +7072,7 @@ export interface components {
       siteLabels?: {
         [key: string]: string;
       };
-      versions: components["schemas"]["Shared_5aafea00"][];
+      versions: components["schemas"]["Shared_e7ecc33a"][];
       spec: {
         spread: boolean;
         source?: string | null;
@@ -12002,7 +12006,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_71d3c780"][];
+            items: components["schemas"]["Shared_f4abec2d"][];
             next?: string;
           };
         };
@@ -12025,7 +12029,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_71d3c780"];
+          "application/json": components["schemas"]["Shared_f4abec2d"];
         };
       };
       default: {
@@ -12313,13 +12317,23 @@ export interface operations {
           "application/json": {
             items: {
               generation: number;
-              parentVersion?: number;
               createdAtMs: number;
+              author?: string;
+              commit?: {
+                id: string;
+                author: string;
+                subject: string;
+              };
+              cause: "apply" | "rollback" | "failure" | "settings" | "restart";
+              sameAs?: number;
+              setting?: string;
               outcome: "open" | "worked" | "failed";
+              isRejected?: true;
+              isRollbackTarget?: true;
+              reason: string;
               isPresent: boolean;
               change: string;
-              reason: string;
-              spec: components["schemas"]["ServiceSpec"] | {
+              spec?: components["schemas"]["ServiceSpec"] | {
                 runtime?: null;
                 variants: ({
                   runtime: string;
@@ -12591,7 +12605,7 @@ export interface operations {
     requestBody: {
       content: {
         "application/json": {
-          to?: number;
+          to?: number | string;
         };
       };
     };
@@ -12745,7 +12759,7 @@ export interface operations {
     requestBody: {
       content: {
         "application/json": {
-          to?: number;
+          to?: number | string;
         };
       };
     };
@@ -17438,6 +17452,12 @@ export interface operations {
                 sameReleaseSince?: number;
                 isFallback?: true;
                 mayHaveNewerData?: true;
+                release?: number;
+                commit?: {
+                  id: string;
+                  author: string;
+                  subject: string;
+                };
                 version?: number;
                 activation?: "held" | "now";
                 orders?: {
@@ -17898,6 +17918,7 @@ export interface operations {
                     reason: string;
                     atMs: number;
                   };
+                  release?: number;
                   variant?: string;
                   ready?: false;
                   isStaged?: true;
@@ -17988,6 +18009,10 @@ export interface operations {
                   rolledBack?: {
                     version: number;
                     to?: number;
+                    releases?: {
+                      from: number;
+                      to: number;
+                    };
                     reason: string;
                   };
                   problem?: {
@@ -18031,6 +18056,7 @@ export interface operations {
                         name: string;
                         level: number;
                         version: number | null;
+                        release?: number | null;
                         state: string;
                         ready: number;
                         wanted: number;

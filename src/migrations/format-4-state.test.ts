@@ -5,9 +5,9 @@ import { INIT, TestOrchestrator, web } from '../core/orchestrator/testing/site.t
 import { backupOrdersFor } from '../data/core/backup-orders.ts';
 import { compareCopies } from '../data/core/data-table.ts';
 import { compareReports } from '../data/core/reports.ts';
+import { historyOf } from '../services/applications/core/records.ts';
 import { applicationRequest } from '../services/applications/core/testing/manifests.ts';
 import { convertData, type Format4Data, type ReportedId, type VolumeSet } from './format-4-data.ts';
-import { historyOf } from '../services/applications/core/records.ts';
 import { convertState } from './format-4-state.ts';
 
 const [X, Y, Z] = ['a'.repeat(16), 'b'.repeat(16), 'c'.repeat(16)];
@@ -101,8 +101,8 @@ describe('the state', () => {
 
   function snapshotOf({ core }: TestOrchestrator, sets: VolumeSet[]): Format4Data {
     const { data: _, ...stored } = JSON.parse(JSON.stringify(core.state));
-    for (const one of stored.resources.filter(({ kind }) => kind === 'Application'))
-      one.spec = historyOf(core.state, one.name);
+    for (const one of stored.resources)
+      if (one.kind === 'Application') one.spec = historyOf(core.state, one.name);
     delete stored.features.histories;
     return { ...stored, volumes: sets, volumeIds: NO_IDS };
   }

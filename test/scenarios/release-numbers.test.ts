@@ -164,6 +164,14 @@ describe('a rollback', () => {
     expectReleases(fleet, { a: 3, b: 3 });
   });
 
+  test('still holds if the next release fails before the rollback has finished', async () => {
+    const fleet = await WaveFleet.start(['a', 'b'], {});
+    await release(fleet, '2');
+    await rollBack(fleet);
+    await release(fleet, 'bad', 60);
+    expectReleases(fleet, { a: 1, b: 1 });
+  });
+
   test('at a site takes the numbers of the root, and can be repeated too', async () => {
     const fleet = await WaveFleet.start(PATHS, {});
     await changeValue(fleet, 'south/c', 'x');
@@ -176,6 +184,10 @@ describe('a rollback', () => {
     await rollBack(fleet, 1, 'south/c');
     await fleet.run(20);
     expectReleases(fleet, { a: 3, b: 3, 'south/c': 1 });
+    for (const effect of ['changed', 'unchanged'])
+      expect(await rollBack(fleet, 3, 'south/c')).toMatchObject({ value: { effect } });
+    await fleet.run(20);
+    expectReleases(fleet, { 'south/c': 3 });
   });
 
   test("at a site changes nothing after the root's", async () => {

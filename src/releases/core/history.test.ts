@@ -59,6 +59,40 @@ describe('a service outside an application', () => {
     expect([fleet.env('DISH'), fleet.env('KEY')]).toEqual([{ ulm: 'soup' }, { ulm: 'new' }]);
   });
 
+  it('keeps the configs of its rollback when a secret changes', () => {
+    const fleet = startWithConfig();
+    rollBack(fleet);
+    fleet.apply('Secret', 'payment', { data: { KEY: 'new' } });
+    fleet.run();
+    expect([fleet.env('DISH'), fleet.env('KEY')]).toEqual([{ ulm: 'soup' }, { ulm: 'new' }]);
+    expect(fleet.service.generation).toBe(1);
+  });
+
+  it("gets today's secrets with a release whose config is gone", () => {
+    const fleet = startWithConfig();
+    const withoutConfig = (command: string) =>
+      fleet.pos({ ...USES, configs: [], command: [command] });
+    withoutConfig('third');
+    fleet.delete('Config', 'menu');
+    rollBack(fleet, 1);
+    withoutConfig('fourth');
+    fleet.apply('Secret', 'payment', { data: { KEY: 'new' } });
+    rollBack(fleet, 1);
+    fleet.run();
+    expect([fleet.env('DISH'), fleet.env('KEY')]).toEqual([{ ulm: 'soup' }, { ulm: 'new' }]);
+  });
+
+  it('returns to the release that ran last, however many restarts have followed its rollback', () => {
+    const fleet = startWithConfig();
+    fleet.pos({ ...USES, command: ['third'] });
+    fleet.run();
+    rollBack(fleet, 1);
+    for (let count = 0; count <= releaseLimits.otherChanges; count++)
+      fleet.root.request({ type: 'restartService', name: 'pos' });
+    fleet.pos({ ...USES, command: ['fourth'] });
+    expect([rollBack(fleet), fleet.service.generation]).toEqual(['changed', 1]);
+  });
+
   it('is not rolled back to a release whose secret is gone', () => {
     const fleet = startWithConfig();
     fleet.pos({});
@@ -100,7 +134,7 @@ describe('an application', () => {
       const members = { till: { env: { RELEASE: String(number) } }, 'Config/menu': LARGE };
       const request = applicationRequest('shop', { ...members, ...more(number) });
       const commit = { id: commitOf(number), author: 'ada', subject: 'change' };
-      fleet.root.request({ ...request, commit });
+      fleet.root.request(Object.assign(request, { commit }));
       fleet.root.pass(1_000);
     }
     return fleet;
@@ -155,7 +189,7 @@ describe('an application', () => {
   });
 });
 
-it.each([
+it.each<readonly [string, unknown]>([
   ['12', 12],
   ['1234567', { commit: '1234567' }],
   ['ABCDEF0', { commit: 'abcdef0' }],
@@ -164,7 +198,7 @@ it.each([
   ['2027-01-04T09:12:40Z', { atMs: Date.parse('2027-01-04T09:12:40.999Z') }],
   ['2027-01-04T09:12:40.123Z', { atMs: Date.parse('2027-01-04T09:12:40.123Z') }],
   ['2027-01-04T09:12-05:00', { atMs: Date.parse('2027-01-04T14:12:59.999Z') }],
-  ...['0', '', 'abc', 'monday', '2027-02-30', '4.1.2027'].map((text) => [text, undefined]),
+  ...['0', '', 'abc', 'monday', '2027-02-30', '4.1.2027'].map((text) => [text, undefined] as const),
 ])('--to %j in Berlin', (text, choice) => {
   expect(parseReleaseChoice(text, 'Europe/Berlin')).toEqual(choice);
 });

@@ -218,15 +218,16 @@ function withinLimits(
   entries: readonly HistoryEntry[],
   needed: ReadonlySet<HistoryEntry>,
 ): HistoryEntry[] {
-  const left = { releases: releaseLimits.releases, others: releaseLimits.otherChanges };
+  const { otherChanges, releases } = releaseLimits;
+  const left = { releases, returns: releases, others: otherChanges };
   const measure = measureOnce();
   let bytes = 0;
   const kept = entries.toReversed().flatMap((entry) => {
     const { amendments: all = [] } = entry;
-    const count = Math.max(0, Math.min(all.length, left.others));
+    const count = Math.min(all.length, left.others);
     const amendments = count === all.length ? entry.amendments : all.slice(all.length - count);
     left.others -= count;
-    const isListed = (entry.cause === 'apply' ? left.releases-- : left.others--) > 0;
+    const isListed = (entry.cause === 'apply' ? left.releases-- : left.returns--) > 0;
     if (!isListed && !needed.has(entry)) return [];
     bytes += measure(entry);
     if (bytes <= releaseLimits.manifestBytes || needed.has(entry)) return { ...entry, amendments };

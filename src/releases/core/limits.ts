@@ -1,9 +1,9 @@
 /** The limits of the history of an application, or of a service outside one. */
 
 export const releaseLimits = {
-  /** Releases in a history. Protects the size of snapshots. */
+  /** Releases in a history, and as many rollbacks. Protects the size of snapshots. */
   releases: 100,
-  /** Rollbacks, restarts and changes of settings in a history. Protects the size of snapshots. */
+  /** Restarts and changes of settings in a history. Protects the size of snapshots. */
   otherChanges: 100,
   /** The latest releases, whose images and artifacts are kept. Protects the disk. */
   releasesWithFiles: 10,

@@ -6,8 +6,7 @@ import { must } from '../../core/base/assert.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { readSpec, writeSpec } from '../../core/model/spec/stored-spec.ts';
-import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { withContents } from '../../services/reconcile/core/contents.ts';
+import { type Contents, withContents } from '../../services/reconcile/core/contents.ts';
 import type { HistoryEntry, StoredMember } from './history.ts';
 
 const CONTENTS_KIND = 'Contents';
@@ -40,7 +39,7 @@ export interface RenderedRelease {
 }
 
 /** The spec of an earlier release, with the values and secrets that are declared today. */
-export function renderLoneRelease(state: OrchestratorState, entry: HistoryEntry): RenderedRelease {
+export function renderLoneRelease(state: Contents, entry: HistoryEntry): RenderedRelease {
   const { name, spec: stored } = must(entry.members[0], 'the service of a release');
   const declared = readSpec(stored);
   const contents = releasedContentsOf(entry);

@@ -153,10 +153,10 @@ function followLone(step: RevisionStep, service: ServiceRecord): void {
   recordedMembers.set(spec, must(entriesOf(state, subject).at(-1), 'an entry').members);
 }
 
-/** A count is not part of a release, because `tendril scale` changes it too. */
+/** Neither settings nor the count are part of a release. `tendril scale` changes the count too. */
 function isSameRelease(members: readonly StoredMember[], others: readonly StoredMember[] = []) {
   const comparable = ({ kind, spec }: StoredMember) => {
-    const { replicas, ...rest } = spec as { readonly replicas?: unknown };
+    const { replicas, sealed, siteTable, ...rest } = spec as Partial<ServiceSpec>;
     return [kind, rest, typeof replicas === 'string' && replicas];
   };
   return isEqual(members.map(comparable), others.map(comparable));

@@ -34,21 +34,36 @@ export function chooseRollback(
   const entries = entriesOf(state, subject);
   const current = entries.at(-1);
   if (!current) return refused(refuseUnknown(subject, to));
-  const others = withoutRejected(entries).filter(
+  const previous = findLastGood(
+    entries,
     (one) => one.version !== current.version && !hasSameMembers(one, current),
   );
-  const previous = others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
   if (to === undefined && isRolledBack(entries)) return ok(null);
   const setting = to === undefined && refuseAfterSetting(subject, entries, previous);
   if (setting) return refused(setting);
   const version = to === undefined ? previous?.version : findRelease(entries, to);
-  const target = entries.findLast((one) => one.version === version);
+  const own = entries.filter((one) => one.version === version);
+  // Only a project is stored more completely by a later entry, which has its latest conversions.
+  const target = own.find(({ isPruned, project }) => !isPruned && !project) ?? own.at(-1);
   if (!target) return refused(refuseUnknown(subject, to));
-  if (target === current) return ok(null);
+  if (version === current.version) return ok(null);
   const lost = explainLostContents(state, entries, target);
   if (lost === null) return ok(target);
   const what = `version ${version} of ${describeSubject(subject)} cannot be restored, because ${lost}; apply its files again`;
   return refused({ code: 'conflict', what, details: [] });
+}
+
+export function hasReleaseWorked(entries: readonly HistoryEntry[], { version }: Revision): boolean {
+  return entries.some((one) => one.version === version && one.outcome === 'worked');
+}
+
+/** The last entry of a release that has worked and is not rejected, or else that has not failed. */
+export function findLastGood(
+  entries: readonly HistoryEntry[],
+  isEligible: (entry: HistoryEntry) => boolean,
+): HistoryEntry | undefined {
+  const eligible = withoutRejected(entries).filter(isEligible);
+  return eligible.findLast((one) => hasReleaseWorked(entries, one)) ?? eligible.at(-1);
 }
 
 function findLatestChange(entries: readonly HistoryEntry[]): Revision | undefined {

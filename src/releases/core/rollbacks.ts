@@ -119,7 +119,7 @@ function chooseSiteRollback(
     : all;
   const current = revisionsIn(entries).at(-1)?.version;
   const version = to === undefined ? undefined : findRelease(entries, to);
-  if (isRolledBack(entries) && (to === undefined || version === current)) return ok([]);
+  if (to === undefined ? isRolledBack(entries) : version === current) return ok([]);
   const revisions = revisionsIn(entries);
   const isEarlier = (one: Revision) => one.version !== current || current === 0;
   const candidates =
@@ -165,7 +165,7 @@ export function findReturns(
   return returns;
 }
 
-/** The rollback holds until the parent assigns another release (site-versions/rollback-holds). */
+/** The rollback holds until the parent assigns another revision (site-versions/rollback-holds). */
 export function rollBackAtSite(
   state: OrchestratorState,
   subject: string,

@@ -2,8 +2,11 @@
  * releases/one-number: every command, route and page shows the release that a till really answers
  * with. The till's response is the number of its release, and the database never changes.
  */
+
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { RolloutView } from '../../../src/core/model/rollouts/view-schema.ts';
+import type { SiteView } from '../../../src/services/sites/core/schema.ts';
 import { goTo, TestBrowser } from '../../rig/browser.ts';
 import { rowsWith } from '../../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
@@ -11,7 +14,7 @@ import { askWeb, WEB_SPEC } from '../../rig/web.ts';
 
 const SITES = ['graz', 'ulm'];
 const OPTIONS = { timeout: 300_000 };
-const PATIENCE = { timeout: 120_000, interval: 500 };
+const PATIENCE = { timeout: 60_000, interval: 500 };
 
 let fleet: Deployment;
 let browser: TestBrowser;
@@ -59,7 +62,7 @@ function release(number: number, more = {}): Promise<string> {
 }
 
 /** The column `VERSION` in the rows of a table that match. */
-function versionsIn(table: string, row: RegExp): string[] {
+function versionsIn(table: string, row: RegExp) {
   const [head = '', ...lines] = table.split('\n');
   const start = head.indexOf('VERSION');
   return lines.filter((line) => row.test(line)).map((line) => line.slice(start).split(' ')[0]);
@@ -68,9 +71,9 @@ function versionsIn(table: string, row: RegExp): string[] {
 async function listShown(site: string): Promise<Record<string, unknown[]>> {
   const own = (await fleet.api(site).instances()).filter(({ state }) => state === 'RUNNING');
   const atRoot = (await fleet.api('root').instances()).filter(({ child }) => child === site);
-  const { waves } = await read('rollout status shop');
+  const { waves }: RolloutView = await read('rollout status shop');
   const progress = waves.flatMap((wave) => wave.sites).find(({ name }) => name === site);
-  const { services } = await read(`describe site ${site}`);
+  const { services }: SiteView = await read(`get site ${site}`);
   const wide = 'get instances -o wide';
   const status = new RegExp(`^ +${site} +\\S+ +(\\d+)`, 'm');
   await goTo(page, '#/applications/shop');
@@ -83,7 +86,7 @@ async function listShown(site: string): Promise<Record<string, unknown[]>> {
     till: (await Promise.all(own.map(askWeb))).flatMap((one) => one?.version ?? []),
     'instances at the site': own.map(({ generation }) => generation),
     'instances at the root': atRoot.map(({ generation }) => generation),
-    'rollout route': [progress.version],
+    'rollout route': [progress?.version],
     'site route': services.map(({ version }) => version),
     'rollout status': status.exec(await tendril('rollout status shop'))?.slice(1) ?? [],
     'get instances': versionsIn(await tendril(wide), new RegExp(` ${site}/`)),

@@ -18,6 +18,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { noteSuccess } from '../../../releases/core/revisions.ts';
 import { versionOf } from '../../../services/rollouts/core/versions.ts';
 import { ordersOf } from '../../../services/waves/core/orders.ts';
 import { adoptInstances, discardReplaced, type KeptInstance } from './adoption.ts';
@@ -190,7 +191,9 @@ function acceptRestore(
     // During waves, sites have been assigned a version that most of them have only staged.
     if (!service || ordersOf(state, service).waves === 'running') continue;
     const version = versionOf(service, generation);
-    if (version?.outcome === 'open') version.outcome = 'worked';
+    if (version?.outcome !== 'open') continue;
+    version.outcome = 'worked';
+    noteSuccess(state, service, changes);
   }
   return ok({ effect: 'changed', name: state.name });
 }

@@ -8,6 +8,7 @@ import type { Decision, VersionDecision } from '../../../core/orchestrator/state
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addEntry, noteFailure, noteSuccess } from '../../../releases/core/revisions.ts';
+import { findLastGood, hasReleaseWorked } from '../../../releases/core/rollback-targets.ts';
 import { applySwitch } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
@@ -94,6 +95,7 @@ function failTrial(
   // The trial may come from a restart or a site's values, and sites know only the services.
   const isOfApplication =
     current?.outcome === 'open' &&
+    !(current.cause === 'failure' && hasReleaseWorked(history, current)) &&
     [service, ...siblings].some((one) => isUnprovenSince(one, current.createdAtMs));
   if (service.owner === 'parent' || !isOfApplication) {
     if (decision.to ?? lastWorking(service)) noteFailure(state, service, reason, changes);
@@ -102,8 +104,9 @@ function failTrial(
   }
   const versions = history.with(-1, { ...current, outcome: 'failed', reason });
   storeHistory(state, { key, versions, atMs }, changes);
-  const earlier = versions.filter(({ isPruned, outcome }) => outcome !== 'failed' && !isPruned);
-  const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
+  // A rollback that has failed rejects nothing.
+  const earlier = current.cause === 'rollback' ? history.slice(0, -1) : versions;
+  const target = findLastGood(earlier, (one) => !one.isPruned && one.version !== current.version);
   const members = withCurrentPriorities(state, restoreMembers(state, target));
   // Something else may have taken a name or the quota since, and the services return regardless.
   const cause = { isAutomatic: true, isRollback: true };
@@ -115,10 +118,11 @@ function failTrial(
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
     returnAll();
-    const { isSpread, outcome, project, version: sameAs } = target;
+    const { isSpread, project, version: sameAs } = target;
     // A change of settings amends the version to which a service returns. Correct that only for a
     // target that has worked, because another one could fail again without end.
-    const isRestored = (one: ServiceRecord) => outcome !== 'worked' || isDeclaredIn(members, one);
+    const isRestored = (one: ServiceRecord) =>
+      !hasReleaseWorked(history, target) || isDeclaredIn(members, one);
     update.storePrograms([service, ...siblings].filter(isRestored));
     const origin = {
       cause: 'failure',

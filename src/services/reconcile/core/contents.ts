@@ -39,7 +39,7 @@ import { patchesByPath, withoutPatches } from '../../values/core/site-patches.ts
 import { createTable } from '../../values/core/site-table.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
-interface Contents extends ResourceLister {
+export interface Contents extends ResourceLister {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
 }
 

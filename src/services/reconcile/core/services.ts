@@ -108,9 +108,9 @@ export function changeService(
   declaredSpec: ServiceSpec,
   atMs: number,
   changes: Changes,
+  complete = withContents(state, declaredSpec, namespaceOf(service.service)),
 ): void {
   const present = must(service.specs.get(service.generation), 'present spec');
-  const complete = withContents(state, declaredSpec, namespaceOf(service.service));
   const spec = withSharedTable(complete, present);
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
   if (!spec.autoscale) service.copies = service.lastCountChange = undefined;

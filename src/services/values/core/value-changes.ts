@@ -21,7 +21,8 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { subjectOf } from '../../../releases/core/history.ts';
+import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
+import { renderLoneRelease } from '../../../releases/core/lone-services.ts';
 import { ChangedSettings, noteSetting } from '../../../releases/core/settings.ts';
 import { withContents } from '../../reconcile/core/contents.ts';
 import { changeService } from '../../reconcile/core/services.ts';
@@ -115,7 +116,8 @@ export function changeSource(
     const warning = warnOfNewProblems(service.key, spec, currentSpec(service));
     if (warning !== null) changes.event(`service/${service.key}`, warning, 'warning');
     if (spec.siteTable) changeSiteTable(state, service, spec, atMs, changes);
-    else changeService(state, service, must(service.declared, 'a declaration'), atMs, changes);
+    else
+      changeService(state, service, must(service.declared, 'a declaration'), atMs, changes, spec);
   }
   return isUnchanged && retrying.length > 0 ? ok({ effect: 'changed', name: change.name }) : result;
 }
@@ -175,7 +177,10 @@ function changedSpecs(
     for (const service of usersOf(state, input.replace('secrets.', 'Secret/'))) {
       if (currentSpec(service).siteTable) continue;
       const declared = must(service.declared, 'a declaration');
-      specs.set(service, withContents(contents, declared, namespaceOf(service.key)));
+      // After a rollback, the service has other configs than those that are declared now.
+      const entry = entriesOf(state, `service/${service.key}`).at(-1);
+      const restored = entry && entry.cause !== 'apply' && renderLoneRelease(contents, entry).spec;
+      specs.set(service, restored || withContents(contents, declared, namespaceOf(service.key)));
     }
   return specs;
 }
