@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 39d7a9686f4f607925d416c618e3b53adab7215fb820e05d19deb5ee4636f80b
+// 0ee8bcd52d92ef67b00dea3d2f94e956c0b2426ad1b3fd4b66c06fb887bb4176
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -12317,6 +12317,7 @@ export interface operations {
           "application/json": {
             items: {
               generation: number;
+              parentVersion?: number;
               createdAtMs: number;
               author?: string;
               commit?: {

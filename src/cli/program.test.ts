@@ -57,8 +57,8 @@ describe('tables', () => {
     );
     expect(await ok('get svc web -o wide')).toBe(
       [
-        'NAME   STATE     READY   RUNTIME   CPU    MEMORY   GENERATION   LABELS    AGE     REASON',
-        'web    RUNNING   2/2     process   250m   64Mi     3            app=web   3h10m   -',
+        'NAME   STATE     READY   RUNTIME   CPU    MEMORY   VERSION   LABELS    AGE     REASON',
+        'web    RUNNING   2/2     process   250m   64Mi     3         app=web   3h10m   -',
         '',
       ].join('\n'),
     );
@@ -311,7 +311,7 @@ describe('changes', () => {
 
   it('apply follows the updates that its config causes, and ignores concurrent updates', async () => {
     const { spec } = serviceView();
-    const updating = { generation: 9, phase: 'UPDATING' } as const;
+    const updating = { revisedAtMs: 9, phase: 'UPDATING' } as const;
     for (const name of ['own', 'other']) rig.backend.putService(serviceView({ name }));
     rig.backend.applied = () => {
       rig.backend.putService(serviceView({ ...updating, name: 'own' }));

@@ -59,11 +59,12 @@ test.for([
   expect([code !== 0, stderr.includes('a later version')]).toEqual([fails, fails]);
 });
 
-test('rollback needs --to after an automatic rollback', async () => {
-  rig.backend.putService(serviceView({ failedUpdate: { generation: 3, reason: 'it exited' } }));
-  expect((await rig.run('rollback web')).stderr).toContain('already been rolled back');
+test('rollback refuses a --to that is no version, commit or date', async () => {
+  rig.backend.putService(serviceView());
+  expect((await rig.run('rollback web --to monday')).stderr).toContain('or a date such as');
   expect(rig.backend.submitted).toEqual([]);
-  expect((await rig.run('rollback web --to 1')).code).toBe(0);
+  expect((await rig.run('rollback web --to ABCDEF0')).code).toBe(0);
+  expect(rig.backend.submitted).toMatchObject([{ to: { commit: 'abcdef0' } }]);
 });
 
 test('--wait succeeds without an offline site, and names it', async () => {

@@ -1,8 +1,8 @@
 /**
  * Converts the versions of data format 4 to histories of releases. Format 4 gave a number to every
- * rollback, and to every restart and setting of a service outside an application. Those numbers stay,
- * each as a release of its own, and a logged rollback gets the target that it had then. A site
- * numbered its parent's versions itself, so its earlier entries have no number.
+ * rollback, and to every restart and setting of a service outside an application. Those numbers
+ * stay, each as a release of its own, and a logged rollback gets the target that it had then. A
+ * site numbered its parent's versions itself, so its earlier entries have no number.
  */
 import { isEqual } from '../core/base/equal.ts';
 import { changeOf } from '../core/model/spec/spec-change.ts';
@@ -180,7 +180,7 @@ export class ReleaseReplay {
     storeEntries(this.#state, subject, entries.with(-1, { ...last, version, outcome }));
   }
 
-  /** Replaces the history of a service outside an application with one entry for each generation. */
+  /** Gives a service outside an application one entry for each generation. */
   #listVersions(service: ServiceRecord): void {
     const { key, owner, versions = [] } = service;
     if (service.application !== undefined) return;

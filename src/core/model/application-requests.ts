@@ -24,7 +24,7 @@ export interface GitCommit {
   readonly subject: string;
 }
 
-/** A release by its number, by the beginning of its commit, or by a time at which it was in force. */
+/** A release by its number, the beginning of its commit, or a time at which it was in force. */
 export type ReleaseChoice = number | { readonly commit: string } | { readonly atMs: number };
 
 /** The source of a per-site project, as a version of its application stores it. */

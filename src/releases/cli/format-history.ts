@@ -6,8 +6,8 @@ import { formatTable } from '../../cli/output/table.ts';
 import { LINE_WIDTH, wrapText } from '../../cli/output/wrap-text.ts';
 import { printable } from '../../cli/shell.ts';
 import { describeCause, versionState } from '../../cli/texts/services.ts';
+import { describeCommit } from '../../core/model/rollouts/commit.ts';
 import type { VersionView } from '../../core/model/views/views.ts';
-import { describeCommit } from '../../services/applications/core/commit.ts';
 import type {
   ApplicationVersionView,
   MemberChange,

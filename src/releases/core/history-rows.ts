@@ -1,4 +1,4 @@
-/** The rows of a history as users see them: releases, rollbacks, restarts and changes of settings. */
+/** What users see of a history: releases, rollbacks, restarts and changes of settings. */
 
 import type { HistoryRow } from '../../core/model/views/history-row.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';

@@ -1,9 +1,9 @@
 /**
- * The stored history of each application. A service outside an application is an application of one.
+ * The stored history of each application. A service outside one counts as an application.
  *
  * Invariants:
- *  - releases/one-number: A release is numbered once, where it is declared. A rollback, a restart or
- *    a change of settings takes no number, and no region or site numbers a release again.
+ *  - releases/one-number: A release is numbered once, where it is declared. A rollback, a restart
+ *    or a change of settings takes no number, and no region or site numbers a release again.
  *  - releases/stored-once: The entries of a history share the members that they have in common, in
  *    memory and in snapshots.
  */
@@ -51,7 +51,7 @@ export interface HistoryEntry extends Revision {
   readonly sameAs?: number | undefined;
   readonly commit?: GitCommit | undefined;
   readonly isSpread: boolean;
-  /** Empty at a site, which receives only the services. */
+  /** Empty at a site, which receives only the services. See also lone-services.ts. */
   readonly members: readonly StoredMember[];
   /** Set for a per-site project. The patches of the last entry follow the sites' values. */
   readonly project?: StoredProject | undefined;
@@ -114,7 +114,7 @@ export class HistoryTable implements StatePart {
   }
 }
 
-/** Identifies the history to which a service belongs, such as `application/shop` or `service/web`. */
+/** Identifies the history of a service, such as `application/shop` or `service/web`. */
 export function subjectOf({ application, key }: ServiceRecord): string {
   return application === undefined ? `service/${key}` : `application/${application}`;
 }
@@ -163,7 +163,7 @@ export function nextNumberIn(entries: readonly HistoryEntry[]): number {
   return Math.max(0, ...entries.map(({ version }) => version)) + 1;
 }
 
-/** Stores the entries within the limits. The last one, and the last that has worked, always stay. */
+/** Stores the entries within the limits. The last one and the last good one always stay. */
 export function storeEntries(
   state: OrchestratorState,
   subject: string,

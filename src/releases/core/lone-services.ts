@@ -1,13 +1,18 @@
 /**
- * The releases of a service outside an application. Its configs and artifacts are resources of their
- * own, which a rollback must leave alone, so a release keeps what they have put into the spec.
+ * The releases of a service outside an application. Its configs and artifacts are resources of
+ * their own, which a rollback must leave alone, so a release keeps their contents.
+ * The last entry has no members, because the service itself is their copy (releases/stored-once).
  */
+
 import { must } from '../../core/base/assert.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { readSpec, writeSpec } from '../../core/model/spec/stored-spec.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { type Contents, withContents } from '../../services/reconcile/core/contents.ts';
-import type { HistoryEntry, StoredMember } from './history.ts';
+import type { StoredMember } from './history.ts';
+import { entriesOf, storeEntries, subjectOf } from './history.ts';
 
 const CONTENTS_KIND = 'Contents';
 
@@ -28,7 +33,26 @@ export function listLoneMembers(
   return [service, { kind: CONTENTS_KIND, name, labels: {}, spec }];
 }
 
-export function releasedContentsOf({ members }: HistoryEntry): ReleasedContents | undefined {
+export function listCurrentMembers({
+  declared,
+  generation,
+  key,
+  specs,
+}: ServiceRecord): StoredMember[] {
+  return listLoneMembers(key, must(specs.get(generation), 'current spec'), declared);
+}
+
+/** Call this before the service's spec is replaced, so that its release can be restored. */
+export function keepRelease(state: OrchestratorState, service: ServiceRecord): void {
+  if (service.owner !== 'user' || service.application !== undefined) return;
+  const entries = entriesOf(state, subjectOf(service));
+  const last = entries.at(-1);
+  if (last?.members.length !== 0) return;
+  const members = listCurrentMembers(service);
+  storeEntries(state, subjectOf(service), entries.with(-1, { ...last, members }));
+}
+
+export function releasedContentsOf(members: readonly StoredMember[]): ReleasedContents | undefined {
   // The cast is safe, because only `listLoneMembers` writes this kind.
   return members.find(({ kind }) => kind === CONTENTS_KIND)?.spec as ReleasedContents | undefined;
 }
@@ -39,10 +63,13 @@ export interface RenderedRelease {
 }
 
 /** The spec of an earlier release, with the values and secrets that are declared today. */
-export function renderLoneRelease(state: Contents, entry: HistoryEntry): RenderedRelease {
-  const { name, spec: stored } = must(entry.members[0], 'the service of a release');
+export function renderLoneRelease(
+  state: Contents,
+  members: readonly StoredMember[],
+): RenderedRelease {
+  const { name, spec: stored } = must(members[0], 'the service of a release');
   const declared = readSpec(stored);
-  const contents = releasedContentsOf(entry);
+  const contents = releasedContentsOf(members);
   if (!contents) {
     const spec = withContents(state, declared, namespaceOf(name));
     return { spec, declared: spec === declared ? undefined : declared };

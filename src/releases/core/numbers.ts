@@ -9,7 +9,7 @@ export function releaseOf(state: OrchestratorState, service: ServiceRecord): num
   return revisionsIn(entriesOf(state, subjectOf(service))).at(-1)?.version ?? 0;
 }
 
-/** The revision to which a generation belongs. Of several, that of the active release comes first. */
+/** The revision to which a generation belongs. Of several, the active release comes first. */
 export function findRevisionOf(
   state: OrchestratorState,
   service: ServiceRecord,

@@ -3,6 +3,7 @@
  * entries themselves. Everything else arrives here: the releases of a service outside an
  * application, the releases that a parent assigns, restarts, settings, and the verdicts.
  */
+
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { isAbsent } from '../../core/model/spec/membership.ts';
@@ -29,7 +30,7 @@ import {
   storeEntries,
   subjectOf,
 } from './history.ts';
-import { listLoneMembers } from './lone-services.ts';
+import { listCurrentMembers } from './lone-services.ts';
 import { commitOfRelease, releaseOfGeneration, releaseOfInstance } from './numbers.ts';
 import { ChangedSettings, describeSetting } from './settings.ts';
 
@@ -123,38 +124,36 @@ function generationIn(service: ServiceRecord): number | undefined {
   return isRemoved(service) ? undefined : service.generation;
 }
 
-/** The members of the last entry that each spec was found to have. It only saves comparisons. */
-const recordedMembers = new WeakMap<ServiceSpec, readonly StoredMember[]>();
-
 function isRecorded(state: OrchestratorState, service: ServiceRecord): boolean {
   const { assigned, entries = [] } = findHistory(state, subjectOf(service)) ?? {};
   const last = revisionsIn(entries).at(-1);
   if (!last || last.generations[service.key] !== generationIn(service)) return false;
   if (service.owner === 'parent') return last.version === (assigned?.version ?? 0);
-  const isLone = service.application === undefined;
-  return !isLone || recordedMembers.get(currentSpecOf(service)) === entries.at(-1)?.members;
+  return service.application !== undefined || entries.at(-1)?.members.length === 0;
 }
 
 function followLone(step: RevisionStep, service: ServiceRecord): void {
   const { atMs: createdAtMs, changes, last, state, subject } = step;
   const entries = entriesOf(state, subject);
-  const spec = currentSpecOf(service);
-  const members = listLoneMembers(service.key, spec, service.declared);
-  const entry = { createdAtMs, isSpread: false, members };
-  const restored = findRestoredRelease(step);
+  const [current, restored] = [entries.at(-1), findRestoredRelease(step)];
+  const entry = { createdAtMs, isSpread: false, members: [] };
+  const isSame = ({ members }: HistoryEntry) =>
+    members.length === 0 || isSameRelease(members, listCurrentMembers(service));
   if (restored !== undefined && restored !== last?.version) {
     const origin = { cause: 'failure', sameAs: restored, reason: explainFailure(step) } as const;
     addEntry(state, subject, { ...entry, ...origin, version: restored }, changes);
-  } else if (restored === undefined && !isSameRelease(members, entries.at(-1)?.members)) {
+  } else if (current && (restored !== undefined || isSame(current))) {
+    storeEntries(state, subject, entries.with(-1, { ...current, members: [] }));
+    amend(step, current.version);
+  } else {
     const version = nextNumberIn(entries);
     addEntry(state, subject, { ...entry, cause: 'apply', version }, changes);
-    if (last) changes.event(subject, `changed: version ${version}`);
-  } else if (last) amend(step, last.version);
-  recordedMembers.set(spec, must(entriesOf(state, subject).at(-1), 'an entry').members);
+    if (current) changes.event(subject, `changed: version ${version}`);
+  }
 }
 
 /** Neither settings nor the count are part of a release. `tendril scale` changes the count too. */
-function isSameRelease(members: readonly StoredMember[], others: readonly StoredMember[] = []) {
+function isSameRelease(members: readonly StoredMember[], others: readonly StoredMember[]) {
   const comparable = ({ kind, spec }: StoredMember) => {
     const { replicas, sealed, siteTable, ...rest } = spec as Partial<ServiceSpec>;
     return [kind, rest, typeof replicas === 'string' && replicas];

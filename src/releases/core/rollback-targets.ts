@@ -81,7 +81,7 @@ export function isRolledBack(entries: readonly HistoryEntry[]): boolean {
   return cause === 'rollback' || cause === 'failure';
 }
 
-/** Whoever rolls back after a change of settings probably means that change. */
+/** A rollback after a change of settings is probably meant for that change. */
 export function refuseAfterSetting(
   subject: string,
   entries: readonly HistoryEntry[],
@@ -168,5 +168,5 @@ export function blobsOfEntry(entry: HistoryEntry): BlobReference[] {
   const artifacts = entry.members.filter(({ kind }) => kind === 'Artifact');
   // The cast is safe, because the spec was parsed with the schema of its kind.
   const own = artifacts.map(({ spec }) => spec as BlobReference);
-  return [...own, ...(releasedContentsOf(entry)?.blobs ?? [])].map(contentsOf);
+  return [...own, ...(releasedContentsOf(entry.members)?.blobs ?? [])].map(contentsOf);
 }

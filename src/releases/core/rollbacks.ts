@@ -13,7 +13,6 @@ import {
 import type { Changes, RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord, VersionRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { currentSpecOf } from '../../services/applications/core/members.ts';
 import {
   activeSpecOf,
   awaitsSwitch,
@@ -32,7 +31,7 @@ import {
   servicesOf,
   subjectOf,
 } from './history.ts';
-import { listLoneMembers, renderLoneRelease } from './lone-services.ts';
+import { renderLoneRelease } from './lone-services.ts';
 import { addEntry } from './revisions.ts';
 import {
   chooseRollback,
@@ -57,7 +56,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   if (!chosen.ok) return chosen;
   if (!chosen.value) return ok({ effect: 'unchanged', name });
   const { version } = chosen.value;
-  const rendered = renderLoneRelease(state, chosen.value);
+  const rendered = renderLoneRelease(state, chosen.value.members);
   const secrets = rendered.declared
     ? missingContents(state, rendered.declared, namespaceOf(name))
     : [];
@@ -70,9 +69,8 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
     .at(-1);
   const reason = `requested by ${changes.actor ?? 'an operator'}`;
   returnTo(state, service, { target, rendered, cause: 'rollback', reason, atMs }, changes);
-  const members = listLoneMembers(name, currentSpecOf(service), service.declared);
   const origin = { version, sameAs: version, cause: 'rollback', createdAtMs: atMs } as const;
-  addEntry(state, subject, { ...origin, isSpread: false, members }, changes);
+  addEntry(state, subject, { ...origin, isSpread: false, members: [] }, changes);
   changes.event(subject, `rolling back to version ${version}`);
   return ok({ effect: 'changed', name });
 };
@@ -95,7 +93,7 @@ export function findServiceReturns(
   if (first?.owner === 'user') {
     const chosen = chooseRollback(state, subject, to);
     if (!chosen.ok || !chosen.value) return [];
-    return [{ type, name: first.key, spec: renderLoneRelease(state, chosen.value).spec }];
+    return [{ type, name: first.key, spec: renderLoneRelease(state, chosen.value.members).spec }];
   }
   const chosen = chooseSiteRollback(state, subject, to);
   const returns = chosen.ok ? chosen.value : [];

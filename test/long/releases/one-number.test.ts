@@ -89,7 +89,7 @@ async function listShown(site: string): Promise<Record<string, unknown[]>> {
     'rollout route': [progress?.version],
     'site route': services.map(({ version }) => version),
     'rollout status': status.exec(await tendril('rollout status shop'))?.slice(1) ?? [],
-    'get instances': versionsIn(await tendril(wide), new RegExp(` ${site}/`)),
+    'get instances': versionsIn(await tendril(wide), new RegExp(` ${site}[ /]`)),
     'get instances --site': versionsIn(await tendril(`${wide} --site ${site}`), / RUNNING /),
     'application page': [onApplication],
     'site list': inSiteList.map((text) => text.slice(1)),

@@ -63,10 +63,12 @@ export const limits = {
   instances: 100_000,
   /** Services of one orchestrator. Protects its memory and its snapshots. */
   services: 10_000,
-  /** Earlier versions that a service can roll back to. Protects the size of snapshots. */
+  /** Generations of a service, for automatic rollbacks and pins. Protects the size of snapshots. */
   serviceVersions: 10,
-  /** Total size of the specs that a service can roll back to. Protects the size of snapshots. */
+  /** Total size of the specs of these generations. Protects the size of snapshots. */
   serviceVersionsBytes: 1024 * 1024,
+  /** The author or the subject of a commit. Protects the size of snapshots. */
+  commitTextLength: 200,
   /** Nodes and clusters of one orchestrator. Protects its memory. */
   children: 10_000,
   /**

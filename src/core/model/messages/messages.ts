@@ -18,7 +18,6 @@
 
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
-import { commitSchema } from '../../../services/applications/core/commit.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -30,6 +29,7 @@ import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
+import { commitSchema } from '../rollouts/commit.ts';
 import { updateHoldSchema } from '../rollouts/maintenance.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../rollouts/orders.ts';
 import { publishedAddressesSchema } from '../spec/publish.ts';

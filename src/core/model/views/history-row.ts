@@ -1,6 +1,6 @@
 /** What the history of an application and that of a service say about each of their rows. */
 import * as z from 'zod/mini';
-import { commitSchema } from '../../../services/applications/core/commit.ts';
+import { commitSchema } from '../rollouts/commit.ts';
 
 export const historyRowSchema = z.strictObject({
   createdAtMs: z.number(),

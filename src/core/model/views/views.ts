@@ -102,6 +102,8 @@ export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
 export const versionViewSchema = z.strictObject({
   /** The number of the release. */
   generation: z.int(),
+  /** At a site: the same number, if the site knows it. */
+  parentVersion: z.optional(z.int()),
   ...historyRowSchema.shape,
   isPresent: z.boolean(),
   /** How the release differs from the previous one, or why the row was added. */

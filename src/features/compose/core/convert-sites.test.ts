@@ -211,7 +211,10 @@ test('a rollback restores the source, and converts it with the current values', 
   shops.deploy(web('environment: { ID: "2-${ID:?}" }'));
   shops.declare('ulm', { ID: 'u2' });
   shops.follow();
-  shops.root.request({ type: 'rollbackApplication', name: 'shop' });
+  expect(shops.root.request({ type: 'rollbackApplication', name: 'shop' })).toMatchObject({
+    error: { what: expect.stringContaining('not a release, but the value ID of site/ulm;') },
+  });
+  shops.root.request({ type: 'rollbackApplication', name: 'shop', to: 1 });
   shops.run();
   expect(shops.ids).toEqual({ graz: 'g', ulm: '2-u2' });
   shops.follow();

@@ -1,5 +1,5 @@
 import * as z from 'zod/mini';
-import { commitSchema } from '../../../services/applications/core/commit.ts';
+import { commitSchema } from '../../../core/model/rollouts/commit.ts';
 
 /** Shorter than the time for which a replica waits for a forwarded request. */
 export const SYNC_WAIT_MS = 25_000;

@@ -10,7 +10,7 @@ import { addExamples } from '../../../cli/options.ts';
 import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { fullName } from '../../../core/base/namespaces.ts';
-import { describeCommit } from '../../../services/applications/core/commit.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import { SYNC_WAIT_MS, type SyncOptions, syncResponseSchema } from '../api/schemas.ts';
 import { readSource } from './source-hooks.ts';
 

@@ -7,7 +7,7 @@ import { toneOf } from '../../../cli/output/painter.ts';
 import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { formatLabels } from '../../../core/kinds/kind.ts';
-import { describeCommit } from '../../../services/applications/core/commit.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import { gitSourceKind } from '../core/kind.ts';
 import type { GitSourceView } from '../core/schema.ts';
 

@@ -1,5 +1,5 @@
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
-import { shortCommitId } from '../../../services/applications/core/commit.ts';
+import { shortCommitId } from '../../../core/model/rollouts/commit.ts';
 import type { GitSourceView } from './schema.ts';
 
 export const gitSourceColumns: readonly KindColumn<GitSourceView>[] = [

@@ -6,13 +6,13 @@
  */
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok } from '../../../core/base/result.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import {
   needsSystemWrite,
   notAudited,
   type RequestDefinitions,
 } from '../../../core/orchestrator/requests/definition.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
-import { describeCommit } from '../../../services/applications/core/commit.ts';
 import { GIT_SOURCE_KIND } from './schema.ts';
 import { GitStatusTable, type SyncOutcome } from './state.ts';
 

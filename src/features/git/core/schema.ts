@@ -4,9 +4,9 @@ import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.t
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { fullNameSchema, metadataSchema } from '../../../core/model/names.ts';
+import { commitSchema } from '../../../core/model/rollouts/commit.ts';
 import { quantity } from '../../../core/model/spec/fields.ts';
 import { API_VERSION, nameSchema } from '../../../core/model/spec/service.ts';
-import { commitSchema } from '../../../services/applications/core/commit.ts';
 import { gitLimits } from './limits.ts';
 
 export const GIT_SOURCE_KIND = 'GitSource';

@@ -6,9 +6,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
+import { COMMIT_ID_PATTERN } from '../../../core/model/rollouts/commit.ts';
 import { addressOf } from '../../../io/dial.ts';
 import { findProxy, type HostAndPort, isHostListed } from '../../../io/proxy-settings.ts';
-import { COMMIT_ID_PATTERN } from '../../../services/applications/core/commit.ts';
 import { type GitSourceSpec, isHttps } from '../core/schema.ts';
 import { runGit } from './run-git.ts';
 import { SourceError } from './source-error.ts';

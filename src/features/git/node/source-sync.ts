@@ -10,12 +10,8 @@ import { shortName } from '../../../core/base/namespaces.ts';
 import type { GitCommit } from '../../../core/model/application-requests.ts';
 import { extensible } from '../../../core/model/compatibility.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { parseCommit, SHOW_COMMIT, shortCommitId } from '../../../core/model/rollouts/commit.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
-import {
-  parseCommit,
-  SHOW_COMMIT,
-  shortCommitId,
-} from '../../../services/applications/core/commit.ts';
 import { explainLostAuthority } from '../core/authority.ts';
 import { shouldRevert } from '../core/drift.ts';
 import { gitLimits } from '../core/limits.ts';

@@ -14,8 +14,8 @@ import { toneOf } from '../../../cli/output/painter.ts';
 import { printable } from '../../../cli/shell.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import type { EventView, VolumeView } from '../../../core/model/views/views.ts';
-import { describeCommit } from '../core/commit.ts';
 import type { ApplicationView } from '../core/view-schema.ts';
 
 const SERVICE_COLUMNS: readonly KindColumn<ApplicationView['services'][number]>[] = [

@@ -5,7 +5,7 @@ import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import type { GitCommit } from '../../../core/model/application-requests.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { parseCommit, SHOW_COMMIT } from '../core/commit.ts';
+import { parseCommit, SHOW_COMMIT } from '../../../core/model/rollouts/commit.ts';
 
 /** Looks up a revision in the repository of the working directory. */
 export async function readLocalCommit({ cwd, env }: Shell, revision: string): Promise<GitCommit> {

@@ -8,6 +8,4 @@ export const applicationLimits = {
   projectSourceLength: 768 * 1024,
   /** Size of the distinct patches of a per-site project as JSON. Protects entries and messages. */
   projectPatchesLength: 1024 * 1024,
-  /** The author or the subject of a commit. Protects the size of snapshots. */
-  commitTextLength: 200,
 } as const;

@@ -9,6 +9,7 @@ import type {
   MemberRequest,
 } from '../../../core/model/application-requests.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import {
   type AuditedAction,
   auditAs,
@@ -33,7 +34,6 @@ import {
   rollbackApplication,
 } from './application-requests.ts';
 import { checkMembers, findUnlisted } from './check-members.ts';
-import { describeCommit } from './commit.ts';
 import { idOfMember, isServiceMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import { APPLICATION_KIND, historyOf, readMembers } from './records.ts';

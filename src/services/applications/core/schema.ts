@@ -9,11 +9,11 @@ import { secretKind } from '../../../core/kinds/secret/kind.ts';
 import { serviceKind } from '../../../core/kinds/service/kind.ts';
 import type { StoredProject } from '../../../core/model/application-requests.ts';
 import { metadataSchema } from '../../../core/model/names.ts';
+import { commitSchema } from '../../../core/model/rollouts/commit.ts';
 import { rolloutPolicySchema } from '../../../core/model/rollouts/policy.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { sharedBackupSchema } from '../../../core/model/spec/volume.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
-import { commitSchema } from './commit.ts';
 import { applicationLimits } from './limits.ts';
 import { projectSourceSchema } from './project-source.ts';
 

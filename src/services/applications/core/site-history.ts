@@ -1,3 +1,10 @@
+/**
+ * The applications of the parent at a site. A site receives only their services.
+ *
+ * Invariant:
+ *  - applications/retry-together: The members that a site has rolled back together leave that
+ *    rollback together, so the site never mixes two versions of the application.
+ */
 import { must } from '../../../core/base/assert.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';

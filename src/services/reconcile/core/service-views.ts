@@ -23,7 +23,7 @@ import { isServiceMember } from '../../applications/core/member-requests.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { readMembers } from '../../applications/core/records.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
-import { currentVersion } from '../../rollouts/core/versions.ts';
+import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { explainPins } from '../../waves/core/reasons.ts';
@@ -148,7 +148,9 @@ export function versionViews(service: ServiceRecord, context: ViewContext): Vers
     const member = readMembers(entry)
       .filter(isServiceMember)
       .find(({ name }) => name === key);
-    const spec = member?.spec ?? service.specs.get(generations[key] ?? 0);
+    const generation = generations[key] ?? 0;
+    const spec =
+      member?.spec ?? versionOf(service, generation)?.declared ?? service.specs.get(generation);
     return spec && shownSpec(service, spec);
   };
   const listed = listHistory(
@@ -160,6 +162,7 @@ export function versionViews(service: ServiceRecord, context: ViewContext): Vers
   return listed.map(({ generations, row, version }, at) => ({
     ...row,
     generation: version,
+    parentVersion: (service.owner === 'parent' && version) || undefined,
     isPresent: at === listed.length - 1,
     change: Object.hasOwn(generations, key)
       ? changeTo(row, specs[at], specs[at - 1], service)

@@ -21,6 +21,7 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { stopKeepersOf } from '../../../data/core/claims.ts';
 import { ownerOfService } from '../../../data/core/volumes.ts';
+import { keepRelease } from '../../../releases/core/lone-services.ts';
 import { siblingInstancesOn } from '../../applications/core/members.ts';
 import {
   addVersion,
@@ -111,6 +112,7 @@ export function changeService(
   complete = withContents(state, declaredSpec, namespaceOf(service.service)),
 ): void {
   const present = must(service.specs.get(service.generation), 'present spec');
+  keepRelease(state, service);
   const spec = withSharedTable(complete, present);
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
   if (!spec.autoscale) service.copies = service.lastCountChange = undefined;

@@ -26,6 +26,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { RenderedRelease } from '../../../releases/core/lone-services.ts';
+import { keepRelease } from '../../../releases/core/lone-services.ts';
 import { releaseOfGeneration } from '../../../releases/core/numbers.ts';
 import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
@@ -179,6 +180,7 @@ export function returnTo(
   { target, rendered, cause, reason, atMs }: Return,
   changes: Changes,
 ): void {
+  keepRelease(state, service);
   const sameAs = target?.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
   const isAdmitted = service.owner === 'user' && cause === 'rollback';

@@ -11,8 +11,8 @@ import {
 } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
+import { describeCommit } from '../../../core/model/rollouts/commit.ts';
 import type { ChildView, EventView } from '../../../core/model/views/views.ts';
-import { describeCommit } from '../../applications/core/commit.ts';
 import { linkSection } from '../../links/cli/link-fields.ts';
 import { windowFields } from '../../maintenance/cli/window-fields.ts';
 import type { SiteServiceView, SiteView } from '../core/schema.ts';

@@ -4,6 +4,7 @@ import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
+import { commitSchema } from '../../../core/model/rollouts/commit.ts';
 import {
   isTimeZone,
   maintenanceWindowsSchema,
@@ -12,7 +13,6 @@ import {
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
-import { commitSchema } from '../../applications/core/commit.ts';
 import { serialSchema } from './serial.ts';
 
 export const SITE_KIND = 'Site';

@@ -22,7 +22,7 @@ import type { Changes, RequestResult } from '../../../core/orchestrator/state/ch
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
-import { renderLoneRelease } from '../../../releases/core/lone-services.ts';
+import { listCurrentMembers, renderLoneRelease } from '../../../releases/core/lone-services.ts';
 import { ChangedSettings, noteSetting } from '../../../releases/core/settings.ts';
 import { withContents } from '../../reconcile/core/contents.ts';
 import { changeService } from '../../reconcile/core/services.ts';
@@ -178,8 +178,9 @@ function changedSpecs(
       if (currentSpec(service).siteTable) continue;
       const declared = must(service.declared, 'a declaration');
       // After a rollback, the service has other configs than those that are declared now.
-      const entry = entriesOf(state, `service/${service.key}`).at(-1);
-      const restored = entry && entry.cause !== 'apply' && renderLoneRelease(contents, entry).spec;
+      const { cause = 'apply' } = entriesOf(state, `service/${service.key}`).at(-1) ?? {};
+      const restored =
+        cause !== 'apply' && renderLoneRelease(contents, listCurrentMembers(service)).spec;
       specs.set(service, restored || withContents(contents, declared, namespaceOf(service.key)));
     }
   return specs;

@@ -7,12 +7,12 @@ import { formatFields, formatSectionTable, section } from '../../../cli/output/f
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
+import { shortCommitId } from '../../../core/model/rollouts/commit.ts';
 import {
   NOT_UPDATED,
   type RolloutSiteView,
   type RolloutView,
 } from '../../../core/model/rollouts/view-schema.ts';
-import { shortCommitId } from '../../applications/core/commit.ts';
 
 const ROLLOUT_COLUMNS: readonly KindColumn<RolloutView>[] = [
   { head: 'NAME', value: ({ kind, name }) => `${kind.toLowerCase()}/${name}` },

@@ -1,3 +1,4 @@
+/** The buttons that change all members of an application. */
 import type { Permission } from '../../../../src/core/access/permissions.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';

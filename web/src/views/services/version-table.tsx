@@ -1,3 +1,4 @@
+/** The versions of a service. During a rollout, instances move from one row to the next. */
 import type { InstanceView, VersionView } from '../../../../src/core/model/views/views.ts';
 import { stateColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';

@@ -1,19 +1,17 @@
 /** The Git commit from which a version of an application was applied. */
 import * as z from 'zod/mini';
-import { boundedString } from '../../../core/base/length-checks.ts';
-import type { GitCommit } from '../../../core/model/application-requests.ts';
-import { applicationLimits } from './limits.ts';
+import { boundedString } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { GitCommit } from '../application-requests.ts';
 
 export const COMMIT_ID_PATTERN = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
 
 /** Anyone who can push writes these strings, and users read them in terminals. */
 function toPrintable(text: string): string {
-  return text
-    .slice(0, applicationLimits.commitTextLength)
-    .replace(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, ' ');
+  return text.slice(0, limits.commitTextLength).replace(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, ' ');
 }
 
-const textSchema = boundedString(applicationLimits.commitTextLength).check(
+const textSchema = boundedString(limits.commitTextLength).check(
   z.refine((text) => text === toPrintable(text), 'must not contain control characters'),
 );
 
