@@ -120,6 +120,18 @@ describe('one number', () => {
     expect(siteView('a', fleet.context)?.reason).toContain('rolled back from version 2 to 1');
   });
 
+  test('an offline site forgets the releases of a deleted application', async () => {
+    const fleet = await WaveFleet.start(['a'], {});
+    await release(fleet, '2');
+    fleet.cutOff('a');
+    await fleet.send({ type: 'deleteApplication', name: 'shop' }, 5);
+    await release(fleet, '1', 5);
+    fleet.reconnect('a');
+    await fleet.run(60);
+    expectReleases(fleet, { a: 1 });
+    expect(history(applicationAt(fleet, 'a'))).toEqual(['1 apply worked']);
+  });
+
   test('a pinned site keeps its number', async () => {
     const fleet = await WaveFleet.start(PATHS, {});
     await changeValue(fleet, 'b', 'x');

@@ -11,7 +11,12 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { declareBackups } from '../../../data/core/backup-orders.ts';
 import { takeKnownVolumes } from '../../../data/core/data-decisions.ts';
-import { forgetHistory, openHistory, subjectOf } from '../../../releases/core/history.ts';
+import {
+  forgetHistory,
+  openHistory,
+  servicesOf,
+  subjectOf,
+} from '../../../releases/core/history.ts';
 import {
   type AssignedMember,
   followParentApplication,
@@ -102,13 +107,15 @@ function followAssignments(
     // (reconcile/deleted-stays-deleted).
     if (sent && active.every(({ id }) => newIds.has(id))) {
       service.versions = service.rejected = service.pendingSwitch = undefined;
-      forgetHistory(state, `service/${service.key}`);
       state.setApplication(service, applicationKeyOf(service.key, sent.spec));
       applications.add(service.application);
     }
     if (active.length > 0) service.deleting = false;
     else if (!service.deleting) markDeleting(service, changes);
   }
+  for (const subject of new Set([...received.keys()].map(subjectOf)))
+    if (servicesOf(state, subject).every(({ versions }) => !versions))
+      forgetHistory(state, subject);
   for (const [service, assignments] of received)
     endWithdrawnTrial(state, service, assignments, atMs, changes);
   const updates: AssignedMember[] = [];
