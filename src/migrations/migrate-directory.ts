@@ -1,5 +1,6 @@
 /**
  * Converts a data directory of format 4. Only the log of an orchestrator differs from format 5.
+ * Format 2 takes the same steps, without a trial, and format-2-directory.ts adds to the first.
  *
  *  1. The log is converted into `migration/`. A version on trial stops here, and runs on this copy.
  *  2. `format.json` gets the new format, so that the old version no longer starts.
@@ -16,7 +17,11 @@
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type DataDirectory, writeFormat } from '../adapters/file-store/data-directory.ts';
+import {
+  type DataDirectory,
+  IMPORTED_FORMAT,
+  writeFormat,
+} from '../adapters/file-store/data-directory.ts';
 import {
   codedFileError,
   makePrivateDirectory,
@@ -54,7 +59,7 @@ interface MigrationComponents {
 }
 
 interface MigrationInit {
-  readonly directory: Pick<DataDirectory, 'migration' | 'path'>;
+  readonly directory: Pick<DataDirectory, 'format' | 'migration' | 'path'>;
   readonly profile: Profile;
   readonly isOnTrial: boolean;
 }
@@ -62,7 +67,7 @@ interface MigrationInit {
 /** Call this with the data directory locked, before a log is opened. Throws a CodedError. */
 export async function migrateDirectory(
   components: MigrationComponents,
-  { directory: { migration, path }, isOnTrial, profile }: MigrationInit,
+  { directory: { format, migration, path }, isOnTrial, profile }: MigrationInit,
 ): Promise<void> {
   // A free node keeps the log of its formed cluster in a folder with a profile of its own.
   const cluster = join(path, 'cluster');
@@ -72,19 +77,28 @@ export async function migrateDirectory(
     : new LogMigration(components, path, profile);
   try {
     if (migration === 'due') {
-      await log.prepare({ mayReuse: !isOnTrial });
+      if (format === IMPORTED_FORMAT) {
+        const { prepareImport } = await import('./format-2-directory.ts');
+        const prepareLog = (convert: ConvertLog) => log.prepare(convert, { mayReuse: false });
+        await prepareImport(components.logger, { path, profile, isOnTrial, prepareLog });
+      } else await log.prepare(convertFormat4, { mayReuse: !isOnTrial });
       if (isOnTrial) return;
       await writeFormat(path, { isMigrating: true });
       components.logger.debug({}, 'migration: the previous version no longer starts');
     }
     await log.install();
     await writeFormat(path);
-    components.logger.info({}, 'converted the data directory from format 4');
+    components.logger.info({}, 'converted the data directory');
   } catch (error) {
     await log.removeDraft().catch(() => undefined); // the previous version may need the space
     throw codedFileError(error);
   }
 }
+
+type ConvertLog = (log: LogContent) => OrchestratorState;
+
+const convertFormat4: ConvertLog = ({ entries, snapshot }) =>
+  convertState(JSON.parse(snapshot ?? 'null'), entries, sha256);
 
 type OldLog = LogContent & Omit<SnapshotMetadata, 'bytes'>;
 
@@ -104,14 +118,14 @@ class LogMigration {
   }
 
   /** Leaves a current copy, or none if there is no log. `mayReuse` keeps the work of a trial. */
-  async prepare({ mayReuse }: { readonly mayReuse: boolean }): Promise<void> {
+  async prepare(convert: ConvertLog, { mayReuse }: { readonly mayReuse: boolean }): Promise<void> {
     const old = await this.#readOld();
     const source = `${this.#profile.uid} ${old?.index}\n`;
     const copied = await readWhole(join(this.#copy, SOURCE_FILE), SOURCE_BYTES);
     if (mayReuse && copied && Buffer.from(copied).toString() === source) return;
     await this.#discardCopy();
     if (!old) return;
-    const state = convertState(JSON.parse(old.snapshot ?? 'null'), old.entries, sha256);
+    const state = convert(old);
     this.#refuseGroup([...old.membership, ...state.replicas.values()]);
     await makePrivateDirectory(this.#draft);
     await writeLog(join(this.#draft, 'log'), old, state);
@@ -174,7 +188,7 @@ class LogMigration {
     if (others.size === 0) return;
     throw new CodedError(
       'data_dir_format',
-      `${this.#home} has format 4, which only a single replica can convert, but its group also has ${[...others].join(', ')}`,
+      `${this.#home} has an earlier format, which only a single replica can convert, but its group also has ${[...others].join(', ')}`,
       [
         {
           field: '',

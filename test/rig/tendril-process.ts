@@ -15,7 +15,7 @@ import type { TcpProxy } from './tcp-proxy.ts';
 import { until } from './until.ts';
 
 /** The same serial number on every machine, so that no test depends on the hardware. */
-const SERIAL_FLAGS = ['--serial-from', '/proc/sys/kernel/ostype'];
+export const SERIAL_FLAGS = ['--serial-from', '/proc/sys/kernel/ostype'];
 
 const ROOT = join(import.meta.dirname, '../..');
 export const PROGRAM = join(ROOT, 'bin/tendril');

@@ -20,6 +20,8 @@ import { FileStore } from './store.ts';
 export const FORMAT_VERSION = 5;
 /** The earliest format that `src/migrations/` converts. */
 const OLDEST_FORMAT = 4;
+/** `src/migrations/` imports this format too. It had no backups. */
+export const IMPORTED_FORMAT = 2;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */
@@ -38,6 +40,8 @@ export interface DataDirectory {
   readonly path: string;
   /** The files that were damaged and have been restored. */
   readonly restored: readonly string[];
+  /** The format in which the directory was found. */
+  readonly format: number;
   /** `due`: the directory has an earlier format. `unfinished`: its migration was interrupted. */
   readonly migration: 'due' | 'unfinished' | null;
   /** Releases the lock, which also happens when the process exits. */
@@ -67,9 +71,9 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
     const store = new FileStore(path);
     const check = (text: string) => formatSchema.parse(JSON.parse(text));
     const isRestored = await restoreFromSpare(store, FORMAT_FILE, check);
-    const migration = await checkFormat(path);
+    const found = await checkFormat(path);
     await updateSpare(store, FORMAT_FILE);
-    return { path, migration, release, restored: isRestored ? [FORMAT_FILE] : [] };
+    return { ...found, path, release, restored: isRestored ? [FORMAT_FILE] : [] };
   } catch (error) {
     await release();
     throw error;
@@ -106,7 +110,7 @@ async function checkOwner(path: string): Promise<void> {
     );
 }
 
-async function checkFormat(path: string): Promise<DataDirectory['migration']> {
+async function checkFormat(path: string): Promise<Pick<DataDirectory, 'format' | 'migration'>> {
   const content = await readWhole(join(path, FORMAT_FILE), FORMAT_FILE_BYTES);
   if (content === null) {
     const others = (await readdir(path)).filter(
@@ -118,18 +122,18 @@ async function checkFormat(path: string): Promise<DataDirectory['migration']> {
         `${path} contains ${others[0]} but no ${FORMAT_FILE}`,
       );
     await writeFormat(path);
-    return null;
+    return { format: FORMAT_VERSION, migration: null };
   }
   const parsed = formatSchema.safeParse(parseJson(Buffer.from(content).toString()));
   if (!parsed.success)
     throw new CodedError('data_dir_corrupt', `${join(path, FORMAT_FILE)} cannot be read`);
   const { format, isMigrating } = parsed.data;
-  if (!isReadableFormat(format))
+  if (!isReadableFormat(format) && format !== IMPORTED_FORMAT)
     throw new CodedError(
       'data_dir_format',
-      `${path} has format ${format}, but this version of tendril reads only formats ${OLDEST_FORMAT} to ${FORMAT_VERSION}`,
+      `${path} has format ${format}, but this version of tendril reads only formats ${IMPORTED_FORMAT}, ${OLDEST_FORMAT} and ${FORMAT_VERSION}`,
     );
-  return format < FORMAT_VERSION ? 'due' : isMigrating ? 'unfinished' : null;
+  return { format, migration: format < FORMAT_VERSION ? 'due' : isMigrating ? 'unfinished' : null };
 }
 
 export function isReadableFormat(format: number): boolean {

@@ -32,12 +32,7 @@ import {
 } from '../../formats/identity-name.ts';
 import { makeKey, readRequestedKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
-import {
-  certificateFingerprint,
-  makeSerialNumber,
-  VALID_FROM_MS,
-  validityOf,
-} from './fingerprint.ts';
+import { certificateFingerprint, makeSerialNumber, VALID_FROM_MS } from './fingerprint.ts';
 import { describeKey } from './key-ring.ts';
 import { isServerName } from './server-names.ts';
 
@@ -64,7 +59,7 @@ export interface ChildCertificateInput {
   readonly name: string;
   readonly kind: ChildKind;
   readonly nowMs: number;
-  /** Default: 90 days. Never extends beyond the CA's own expiry. */
+  /** Default: 90 days. */
   readonly lifetimeMs?: number;
 }
 
@@ -74,7 +69,7 @@ export interface ReplicaCertificateInput extends ReplicaName {
   /** The host names and addresses of the replica. */
   readonly serverNames: readonly string[];
   readonly nowMs: number;
-  /** Default: 90 days. Never extends beyond the CA's own expiry. */
+  /** Default: 90 days. */
   readonly lifetimeMs?: number;
 }
 
@@ -264,7 +259,7 @@ export class Authority {
       issuer: ca.subject,
       serialNumber: makeSerialNumber(leaf.nowMs),
       notBefore: new Date(VALID_FROM_MS),
-      notAfter: new Date(Math.min(leaf.nowMs + leaf.lifetimeMs, validityOf(this.caPem).notAfterMs)),
+      notAfter: new Date(Math.min(leaf.nowMs + leaf.lifetimeMs, Date.parse(NO_EXPIRY))),
       signingAlgorithm: SIGNING,
       publicKey: leaf.publicKey,
       signingKey: await importSigningKey(this.#caKeyPem),

@@ -34,7 +34,7 @@ import {
 import { isKeyOf } from '../../core/model/messages/membership.ts';
 import { renewAtMs } from '../../core/model/messages/renewal.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { certifiedRoleOf, replicaOf } from '../../formats/identity-name.ts';
+import { certifiedRoleOf, NO_EXPIRY, replicaOf } from '../../formats/identity-name.ts';
 import type { Store } from '../../ports/store.ts';
 import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import { readTogether, writeText, writeTogether } from '../documents.ts';
@@ -318,6 +318,9 @@ export class ReplicaIdentity {
     if (this.isBehind || this.#caKeys.length !== generationOf(this.#history))
       throw new CodedError('unavailable', 'the leader has not caught up with the last rotation');
     const [ringPem, { caPem, formerCas = [] }] = [this.#caKeys.join(''), this.#history];
+    // Only an imported CA expires. Its path length of 0 would make every member reject the next one.
+    if (validityOf(caPem).notAfterMs < Date.parse(NO_EXPIRY))
+      throw new CodedError('conflict', 'a CA from data format 2 cannot certify a successor');
     const next = await makeAuthority(nowMs);
     const crossPem = await signAuthority(next.caKeyPem, ringPem, nowMs);
     const history = { caPem: next.caPem, formerCas: [...formerCas, { caPem, crossPem }] };

@@ -1,0 +1,105 @@
+/**
+ * Step 1 of migrate-directory.ts for data format 2. Everything that is written here is unknown to
+ * the previous version, and is written again if the step is repeated.
+ *
+ *  - conversion/import-keeps-original: `format-2/` has the old log and documents before the format changes.
+ */
+import { existsSync } from 'node:fs';
+import { readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { makePrivateDirectory, writeWhole } from '../adapters/file-store/files.ts';
+import { FileStore } from '../adapters/file-store/store.ts';
+import { FileVolumeFolders } from '../adapters/native/volume-folders.ts';
+import { CodedError } from '../core/model/errors.ts';
+import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { sha256 } from '../drivers/sha256.ts';
+import type { Logger } from '../ports/logger.ts';
+import { readText, writeText } from '../server/documents.ts';
+import type { LogContent } from '../server/replica/restore-state.ts';
+import type { Profile } from '../server/up/profile.ts';
+import { convertAssignments, type Omission } from './format-2-specs.ts';
+import { importState } from './format-2-state.ts';
+
+const ORIGINAL_FOLDER = 'format-2';
+const REPORT_FILE = 'not-imported.json';
+
+const OF_EVERY_LOG: readonly Omission[] = [
+  { subject: 'history', problem: 'earlier versions of services; a running update ends at once' },
+  { subject: 'runs', problem: 'the runs of tasks, and objects that recent runs have written' },
+  { subject: 'records', problem: 'the audit trail, decision records and the state of alerts' },
+  { subject: 'authority', problem: 'the CA is kept, but cannot be rotated, and lasts ten years' },
+];
+
+interface ImportInit {
+  readonly path: string;
+  readonly profile: Profile;
+  readonly isOnTrial: boolean;
+  /** Writes the converted copy of the log, if there is one. */
+  readonly prepareLog: (convert: (log: LogContent) => OrchestratorState) => Promise<void>;
+}
+
+export async function prepareImport(logger: Logger, init: ImportInit): Promise<void> {
+  const { path, prepareLog } = init;
+  refuseUnsupported(init);
+  const omissions: Omission[] = [];
+  await prepareLog(({ entries, snapshot }) => {
+    const stored = JSON.parse(snapshot ?? 'null');
+    if (stored && !stored.members)
+      throw new CodedError('data_dir_format', `${path} was written after commit 03d7791`);
+    const imported = importState(stored, entries, sha256);
+    omissions.push(...imported.omissions, ...OF_EVERY_LOG);
+    return imported.state;
+  });
+  await keepOriginal(path);
+  logger.debug({}, 'migration: kept the original');
+  omissions.push(...(await importNode(path)));
+  logger.debug({}, 'migration: converted the assignments');
+  await writeWhole(path, REPORT_FILE, Buffer.from(`${JSON.stringify(omissions, null, 2)}\n`));
+  for (const { problem, subject } of omissions)
+    logger.warn({ subject, problem, file: join(path, REPORT_FILE) }, 'not imported from format 2');
+}
+
+function refuseUnsupported({ isOnTrial, path, profile }: ImportInit): void {
+  const refuse = (what: string, message: string) => {
+    throw new CodedError('data_dir_format', `${path} has format 2, ${what}`, [
+      { field: '', message },
+    ]);
+  };
+  if (isOnTrial)
+    refuse('which tendril upgrade cannot import', 'install the new package on the machine');
+  if (profile.log)
+    refuse('whose log in etcd cannot be imported', 'apply your manifests to a new orchestrator');
+  if (existsSync(join(path, 'cluster/documents/node.json')))
+    refuse('and belongs to a formed cluster', 'with the previous version, delete its topology');
+}
+
+async function keepOriginal(path: string): Promise<void> {
+  const original = join(path, ORIGINAL_FOLDER);
+  await rm(original, { recursive: true, force: true });
+  for (const folder of ['documents', 'log'].filter((one) => existsSync(join(path, one)))) {
+    await makePrivateDirectory(join(original, folder));
+    for (const file of await readdir(join(path, folder), { withFileTypes: true }))
+      if (file.isFile()) {
+        const content = await readFile(join(path, folder, file.name));
+        await writeWhole(join(original, folder), file.name, content);
+      }
+  }
+  await writeWhole(original, 'format.json', await readFile(join(path, 'format.json')));
+}
+
+/** Converts the desired state, and gives each volume an id, so that its loss is noticed. */
+async function importNode(path: string): Promise<Omission[]> {
+  const store = new FileStore(join(path, 'documents'));
+  const wishes = await readText(store, 'wishes.json');
+  if (wishes === null) return [];
+  const { accepted, omissions, text } = convertAssignments(wishes);
+  await writeText(store, 'assignments.json', text);
+  await store.remove('volumes.json');
+  const folders = new FileVolumeFolders((folder) => new FileStore(folder), path);
+  await folders.list();
+  for (const assignment of accepted) await folders.markUsed(assignment);
+  const problem =
+    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, may not outlast its next restart';
+  const containers = accepted.filter(({ spec }) => spec.runtime === 'container');
+  return [...omissions, ...containers.map(({ id }) => ({ subject: `instance/${id}`, problem }))];
+}
