@@ -2,17 +2,21 @@
  * Step 1 of migrate-directory.ts for data format 2. Everything that is written here is unknown to
  * the previous version, and is written again if the step is repeated.
  *
- *  - conversion/import-keeps-original: `format-2/` has the old log and documents before the format changes.
+ *  - conversion/import-keeps-original: `format-2/` has the old log and documents before the
+ *    format changes.
  */
 import { existsSync } from 'node:fs';
-import { readdir, readFile, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, readFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { makePrivateDirectory, writeWhole } from '../adapters/file-store/files.ts';
 import { FileStore } from '../adapters/file-store/store.ts';
+import { createVolumeId, UsedVolumes } from '../adapters/native/used-volumes.ts';
 import { FileVolumeFolders } from '../adapters/native/volume-folders.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { fullVolumeName, volumeOwner } from '../core/model/spec/volume.ts';
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { sha256 } from '../drivers/sha256.ts';
+import { removeFolder } from '../io/remove-folder.ts';
 import type { Logger } from '../ports/logger.ts';
 import { readText, writeText } from '../server/documents.ts';
 import type { LogContent } from '../server/replica/restore-state.ts';
@@ -66,7 +70,7 @@ function refuseUnsupported({ isOnTrial, path, profile }: ImportInit): void {
     ]);
   };
   if (isOnTrial)
-    refuse('which tendril upgrade cannot import', 'install the new package on the machine');
+    refuse('which tendril upgrade cannot convert', 'install the new package on the machine');
   if (profile.log)
     refuse('whose log in etcd cannot be imported', 'apply your manifests to a new orchestrator');
   if (existsSync(join(path, 'cluster/documents/node.json')))
@@ -75,7 +79,7 @@ function refuseUnsupported({ isOnTrial, path, profile }: ImportInit): void {
 
 async function keepOriginal(path: string): Promise<void> {
   const original = join(path, ORIGINAL_FOLDER);
-  await rm(original, { recursive: true, force: true });
+  await removeFolder(original);
   for (const folder of ['documents', 'log'].filter((one) => existsSync(join(path, one)))) {
     await makePrivateDirectory(join(original, folder));
     for (const file of await readdir(join(path, folder), { withFileTypes: true }))
@@ -95,11 +99,21 @@ async function importNode(path: string): Promise<Omission[]> {
   const { accepted, omissions, text } = convertAssignments(wishes);
   await writeText(store, 'assignments.json', text);
   await store.remove('volumes.json');
+  const volumes = accepted.flatMap(({ id, service, spec }) =>
+    spec.volumes.map((one) => fullVolumeName(volumeOwner(id, service), one)),
+  );
+  const used = new UsedVolumes(store);
+  for (const volume of new Set(volumes)) {
+    const [folder, id] = [join(path, 'volumes', volume), createVolumeId()];
+    await makePrivateDirectory(dirname(folder));
+    await writeWhole(dirname(folder), `${basename(folder)}.id`, Buffer.from(`${id}\n`));
+    // Its disk may not be mounted, so a folder that is absent counts as missing.
+    await used.set(volume, { id, inode: '' });
+  }
   const folders = new FileVolumeFolders((folder) => new FileStore(folder), path);
-  await folders.list();
   for (const assignment of accepted) await folders.markUsed(assignment);
   const problem =
-    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, may not outlast its next restart';
+    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, is lost when it is replaced';
   const containers = accepted.filter(({ spec }) => spec.runtime === 'container');
   return [...omissions, ...containers.map(({ id }) => ({ subject: `instance/${id}`, problem }))];
 }

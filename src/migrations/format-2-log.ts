@@ -7,7 +7,6 @@ import type { ResourceRequest } from '../core/model/requests.ts';
 import type { ReplicaRecord } from '../core/model/views/replicas.ts';
 import type { Command } from '../core/orchestrator/state/commands.ts';
 import type { ChildState, ResourceRecord } from '../core/orchestrator/state/records.ts';
-import type { ObjectTable } from '../features/artifacts/core/object-table.ts';
 import type { Format2Decision, Format2Instance } from './format-2-placements.ts';
 import type { Format2Spec } from './format-2-specs.ts';
 import type { VolumeSet } from './format-4-data.ts';
@@ -44,7 +43,7 @@ export interface Format2State {
   tokens: TokenRecord[];
   replicas: ReplicaRecord[];
   remembered: [key: string, answer: unknown][];
-  objects: ReturnType<ObjectTable['toJSON']>;
+  objects: unknown;
   tasks: { triggers: { handledMs: number }[] };
   formations: { clusters: { formation: { cluster: string } }[] };
   parentAccess: AccessEntry[];

@@ -64,7 +64,7 @@ export function describeProblem(error: unknown): string {
 
 type Format2Assignment = Pick<Assignment, 'id' | 'service'> & { readonly spec: Format2Spec };
 
-/** Converts `wishes.json` to `assignments.json`, with which a node starts while it is offline. */
+/** Converts the stored desired state, with which a node starts while it is offline. */
 export function convertAssignments(text: string) {
   const old: Record<'assignments' | 'leaving', Format2Assignment[]> & {
     refused?: { id: string; reason: string }[];

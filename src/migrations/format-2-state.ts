@@ -5,6 +5,7 @@
  *  - conversion/omissions-are-listed: A request that today's rules refuse is listed as an omission.
  */
 import { must } from '../core/base/assert.ts';
+import { parentKey } from '../core/base/parent-key.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import { extensible } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -18,8 +19,7 @@ import { Changes } from '../core/orchestrator/state/changes.ts';
 import type { Command, Decision } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
-import { ObjectTable } from '../features/artifacts/core/object-table.ts';
-import { TaskQueue } from '../features/tasks/core/task-queue.ts';
+import { FEATURE_STATE } from '../features/state.ts';
 import type { Format2Command, Format2Request, Format2State } from './format-2-log.ts';
 import { type Format2Decision, Placements } from './format-2-placements.ts';
 import {
@@ -33,7 +33,8 @@ import { convertData } from './format-4-data.ts';
 
 /** Entries that are not imported may have used instance numbers and versions of objects. */
 const SKIPPED_NUMBERS = 100_000;
-const PARENT = 'parent:';
+/** A cluster had one service for each instance of its parent, keyed by this and the id. */
+const PARENT = parentKey('');
 
 /** The requests that mean the same today. */
 const SAME_REQUESTS = new Set([
@@ -97,7 +98,7 @@ class StateImporter {
       const unsent = { version: 0, unset: [], forgottenVersion: 0 };
       state.children.set(record.name, { record, cordoned, draining, labels, ...unsent });
     }
-    state.part(ObjectTable).restore(old.objects);
+    this.#part('objects').restore(old.objects);
     this.#apply({ type: 'parentContents', set: old.parentContents, unset: [] });
     this.#apply({ type: 'parentPublished', ports: old.parentPublished });
     state.access.restore(old.parentAccess);
@@ -233,7 +234,7 @@ class StateImporter {
         this.#placements.deleteVolume(request);
         return;
       case 'removeChild':
-        // Today's request would reserve the name and revoke the key, but both may have joined again.
+        // Today's request would reserve the name, under which a child may have joined again.
         if (
           removeReplica(this.#state, request.child, new Changes(undefined, undefined))?.ok === false
         )
@@ -341,10 +342,11 @@ class StateImporter {
       this.#apply({ type: 'parentDesired', epoch: '', version: 0, all: true, set, unset: [] });
     this.#createInstances();
     // Each schedule has been followed up to the last entry, so no earlier start is due.
-    for (const { name } of this.#state.resourcesOf('Task'))
-      this.#state.part(TaskQueue).triggers.scheduleHandled(name, this.#atMs);
+    const tasks = this.#part('tasks').toJSON() as { triggers: object[] };
+    const triggers = tasks.triggers.map((one) => ({ ...one, handledMs: this.#atMs }));
+    this.#part('tasks').restore({ ...tasks, triggers });
     this.#state.nextNumber = this.#placements.nextNumber + SKIPPED_NUMBERS;
-    this.#state.part(ObjectTable).skipNumbers(SKIPPED_NUMBERS);
+    this.#part('objects').skipNumbers?.(SKIPPED_NUMBERS);
     return { state: this.#state, omissions: [...this.#omissions.values()] };
   }
 
@@ -382,6 +384,10 @@ class StateImporter {
       ];
     });
     this.#apply({ type: 'decide', decisions });
+  }
+
+  #part(name: string) {
+    return this.#state.part(must(FEATURE_STATE[name], name));
   }
 
   #specOf(name: string): ServiceSpec | undefined {

@@ -318,7 +318,7 @@ export class ReplicaIdentity {
     if (this.isBehind || this.#caKeys.length !== generationOf(this.#history))
       throw new CodedError('unavailable', 'the leader has not caught up with the last rotation');
     const [ringPem, { caPem, formerCas = [] }] = [this.#caKeys.join(''), this.#history];
-    // Only an imported CA expires. Its path length of 0 would make every member reject the next one.
+    // Only an imported CA expires. With its path length of 0, members would reject the next one.
     if (validityOf(caPem).notAfterMs < Date.parse(NO_EXPIRY))
       throw new CodedError('conflict', 'a CA from data format 2 cannot certify a successor');
     const next = await makeAuthority(nowMs);

@@ -84,12 +84,12 @@ test(
     expect(await run(fleet, 'object get menu -')).toBe('tea=3');
     expect(await run(fleet, 'get volumes')).not.toMatch(/missing|unknown/);
     const token = readFileSync(join(fleet.directory, 'sam.token'), 'utf8');
-    expect(await run(fleet, `whoami --token ${token}`)).toMatch(/sam[^]*on-call/);
+    expect(await run(fleet, `whoami --token ${token}`)).toMatch(/sam.*on-call/s);
     expect(fleet.root.log).toContainEqual(
       expect.objectContaining({ msg: 'not imported from format 2', subject: 'service/ledger' }),
     );
 
-    const rotation = await fleet.cli('--context', 'root', 'authority', 'rotate', '--yes');
+    const rotation = await fleet.cli('--context', 'root', 'authority', 'rotate');
     expect(rotation.stderr).toContain('cannot certify a successor');
 
     // Nothing but its volume sends the deleted service back to graz.
@@ -128,14 +128,29 @@ test(
     onTestFinished(() => old.abandon());
     const listPids = () => old.instanceProcesses().map(({ pid }) => pid);
     const [pids, starts] = [listPids(), RUNNING.map((volume) => readStarts(old, volume))];
-    // ulm has an old parent for a while, and graz and its worker have a new one.
-    for (const name of ['ulm', 'root', 'graz', 'graz-1']) await switchTo(old.node(name));
+    // ulm first has an old parent, and graz and its worker have a new one.
+    for (const name of ['ulm', 'root', 'graz', 'graz-1']) {
+      const sinceMs = Date.now();
+      await switchTo(old.node(name));
+      // Each pair of versions meets before the next machine is upgraded.
+      const child = old.node({ root: 'graz', graz: 'graz-1' }[name] ?? name);
+      const hasMet = () =>
+        child.log.some(
+          ({ connected, msg, problem, time }) =>
+            Date.parse(String(time)) > sinceMs &&
+            String(msg).startsWith('link to') &&
+            (name === 'ulm' ? /certificate/.test(String(problem)) : connected),
+        );
+      await old.until(`${child.name} has met its parent`, hasMet, WAIT_MS);
+    }
     const fleet = new Deployment(old.directory, { env: old.env });
     await applyProbe(fleet);
     expect(pids).toHaveLength(5);
     expect(listPids()).toEqual(expect.arrayContaining(pids));
     expect(RUNNING.map((volume) => readStarts(old, volume))).toEqual(starts);
-    await expect(switchTo(old.root, oldProgram)).rejects.toThrow('has format 5');
+    await old.root.kill();
+    old.root.program = oldProgram;
+    await expect(old.root.start()).rejects.toThrow('has format 5');
   },
   LONG_MS,
 );
@@ -166,10 +181,15 @@ test(
     const fleet = new Deployment(old.directory, { env: old.env });
     await applyProbe(fleet);
     expect(await engine.docker('ps', '--quiet')).toBe(container);
+    // Its configuration is the same, so the container outlasts a reboot, as it did before.
+    await old.root.kill();
+    await engine.docker('kill', container);
+    await old.root.start();
+    await expect.poll(() => engine.docker('ps', '--quiet'), { timeout: WAIT_MS }).toBe(container);
     await run(fleet, 'restart db --namespace shop --wait');
     expect(
       await engine.docker('exec', await engine.docker('ps', '--quiet'), 'cat', '/data/starts'),
-    ).toBe('start\nstart');
+    ).toBe('start\nstart\nstart');
   },
   LONG_MS,
 );
