@@ -113,7 +113,7 @@ async function importNode(path: string): Promise<Omission[]> {
   const folders = new FileVolumeFolders((folder) => new FileStore(folder), path);
   for (const assignment of accepted) await folders.markUsed(assignment);
   const problem =
-    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, is lost when it is replaced';
+    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, is lost at its next restart';
   const containers = accepted.filter(({ spec }) => spec.runtime === 'container');
   return [...omissions, ...containers.map(({ id }) => ({ subject: `instance/${id}`, problem }))];
 }
