@@ -73,8 +73,15 @@ export interface DataMount extends Pick<VolumeReport, 'folders' | 'isDisposable'
   readonly path: string;
 }
 
-/** See `volumeOwner` for the format of `service`. The `VOLUME`s of the image are not included. */
-export function listDataMounts(service: string, spec: ServiceSpec): DataMount[] {
+const knownMounts = new WeakMap<ServiceSpec, { service: string; mounts: readonly DataMount[] }>();
+
+/**
+ * See `volumeOwner` for the format of `service`. The `VOLUME`s of the image are not included. The
+ * result is cached, because each instance of a site is compared with all of the site's data.
+ */
+export function listDataMounts(service: string, spec: ServiceSpec): readonly DataMount[] {
+  const known = knownMounts.get(spec);
+  if (known?.service === service) return known.mounts;
   const volumes = spec.volumes.map((volume) => ({
     name: fullVolumeName(service, volume),
     path: volume.path.startsWith('/') ? toAbsolutePath(volume.path) : volume.path,
@@ -88,7 +95,9 @@ export function listDataMounts(service: string, spec: ServiceSpec): DataMount[] 
       path: target,
       isDisposable: isCache || undefined,
     }));
-  return [...volumes, ...folders];
+  const mounts = [...volumes, ...folders];
+  knownMounts.set(spec, { service, mounts });
+  return mounts;
 }
 
 export function haveCommonFolder(one: DataFolders, other: DataFolders): boolean {

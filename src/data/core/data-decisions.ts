@@ -19,7 +19,7 @@ import type { Changes } from '../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { type DataRecord, hasId, ownerInName } from './data-table.ts';
-import { changeKnownData, childrenToldOf, findAbsent } from './known-data.ts';
+import { changeKnownData, changeKnownDataOf, childrenToldOf, findAbsent } from './known-data.ts';
 import { DataUsers } from './protection.ts';
 import { releaseRecord } from './removed-children.ts';
 import { isMounted, unmountedPathsOf } from './unmounted-data.ts';
@@ -187,10 +187,19 @@ function inherit(
   changes: Changes,
 ): void {
   if (isEqual(service.knownVolumes, known)) return;
-  const members = service.application ? state.servicesOfApplication(service.application) : [];
-  const instances = [service, ...members].flatMap(({ key }) => state.instancesOf(key));
-  const children = instances.flatMap(({ child }) => child ?? []);
-  changeKnownData(state, new Set(children), changes, () => {
+  // The other members are told only about absent data. Asking all of them for each member's change
+  // would take cubic time.
+  const absentWith = (knownVolumes: typeof known) => [
+    ...findAbsent(state, { ...service, knownVolumes }).values(),
+  ];
+  const isNews = !isEqual(absentWith(service.knownVolumes), absentWith(known));
+  const members =
+    isNews && service.application ? state.servicesOfApplication(service.application) : [];
+  const instances = [...new Set([service, ...members])].flatMap(({ key }) =>
+    state.instancesOf(key),
+  );
+  const placed = instances.filter(({ child }) => child !== null);
+  changeKnownDataOf(state, placed, changes, () => {
     service.knownVolumes = known;
   });
   changes.changedServices.add(service.key);

@@ -484,3 +484,47 @@ test("backups/no-partial-snapshot: a replaced site's node learns which data is a
   site.pass(1_000, 'n1');
   expect(knownAt(site, 'n1')).toEqual([undefined, undefined]);
 });
+
+describe("the parent's ids for the members of a running application", () => {
+  const idOf = (at: number) => String(at).padStart(16, 'a');
+  const member = (at: number, isKnown = false) => {
+    const { spec } = assignment(`s${at}-1`, { volumes, resources: { cpu: 0, memory: 0 } });
+    const known = isKnown && { knownVolumes: [{ name: 'data', id: idOf(at) }] };
+    const application = { name: 'shop' };
+    return { id: `s${at}-1`, service: `s${at}`, spec: { ...spec, application }, ...known };
+  };
+  const running = (count: number) => {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.fromParent(...Array.from({ length: count }, (_, at) => member(at)));
+    site.converge('n1');
+    expect(site.on('n1')).toHaveLength(count);
+    return site;
+  };
+
+  test('take a number of searches through the data that is linear in the members', () => {
+    const [few = 0, many] = [4, 16].map((count) => {
+      const site = running(count);
+      const all = Array.from({ length: count }, (_, at) => at);
+      report(site, 'n1', ...all.map((at) => data(idOf(at), 'present', `s${at}.1/data`)));
+      const table = site.core.state.volumes;
+      const groups = table.groups.bind(table);
+      let searches = 0;
+      table.groups = () => {
+        searches += 1;
+        return groups();
+      };
+      site.fromParent(...all.map((at) => member(at, true)));
+      return searches;
+    });
+    expect(few).toBeGreaterThan(0);
+    expect(many).toBeLessThanOrEqual(4 * few);
+  });
+
+  test('backups/no-partial-snapshot: reach the other members if the data is absent', () => {
+    const site = running(2);
+    site.fromParent(member(0), member(1, true));
+    site.pass(1_000, 'n1');
+    expect(knownAt(site, 'n1')).toContainEqual([{ owner: 's1', name: 'data', id: idOf(1) }]);
+  });
+});

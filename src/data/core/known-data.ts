@@ -122,6 +122,16 @@ export function changeKnownData(
   change: () => void,
 ): void {
   const instances = [...children].flatMap((child) => state.instancesOn(child));
+  changeKnownDataOf(state, instances, changes, change);
+}
+
+/** Like `changeKnownData`, for a change that concerns only these instances. */
+export function changeKnownDataOf(
+  state: OrchestratorState,
+  instances: readonly InstanceRecord[],
+  changes: Changes,
+  change: () => void,
+): void {
   const before = instances.map((instance) => knownVolumesOf(state, instance));
   change();
   for (const [at, instance] of instances.entries())
