@@ -56,6 +56,7 @@ export class LocalApplication {
   readonly node: string;
   readonly #queue = new SerialQueue();
   #queued = 0;
+  #knownPolicy: { readonly inputs: readonly unknown[]; readonly policy: BackupPolicy } | undefined;
   #dataNames: ReadonlySet<string>;
 
   constructor(
@@ -103,8 +104,16 @@ export class LocalApplication {
     return inherited.find(({ monthlyBudget, timeZone }) => monthlyBudget ?? timeZone) ?? {};
   }
 
+  /** Cached, because the status of each volume needs it, and it depends on every member. */
   get policy(): BackupPolicy {
-    return policyOf(this.orders);
+    const [inputs, known] = [[this.snapshots.index.orders, ...this.#wanted], this.#knownPolicy];
+    if (
+      known?.inputs.length === inputs.length &&
+      inputs.every((one, at) => one === known.inputs[at])
+    )
+      return known.policy;
+    this.#knownPolicy = { inputs, policy: policyOf(this.orders) };
+    return this.#knownPolicy.policy;
   }
 
   /** Whether the data is the application's, as of the last call of `claimData`. */
