@@ -106,7 +106,8 @@ const NETWORK_ACCESS: FieldTable<NetworkSpec> = {
   priority: 'harmless',
 };
 
-const FIELD_ACCESS: FieldTable<PlainSpec> = {
+/** `env` and `files` must stay harmless, because `patchedSpecsOf` omits those of sites. */
+const FIELD_ACCESS: FieldTable<PlainSpec> & Record<'env' | 'files', 'harmless'> = {
   mounts: {
     // File systems that are mounted later and propagate into a read-only mount are writable.
     source: (source, { propagation = 'private', readOnly }) => [
@@ -264,13 +265,19 @@ export function hostAccessOfNetwork(network: NetworkSpec): HostAccess[] {
 }
 
 function classify(table: object, parent: object): HostAccess[] {
-  return Object.entries(table).flatMap(([name, fieldClass]) => {
-    if (fieldClass === 'harmless') return [];
-    const items: object[] = [Reflect.get(parent, name) ?? []].flat();
-    return items.flatMap((item): HostAccess[] =>
-      typeof fieldClass === 'function' ? fieldClass(item, parent) : classify(fieldClass, item),
-    );
-  });
+  const access: HostAccess[] = [];
+  for (const name of Object.keys(table)) {
+    const fieldClass = Reflect.get(table, name);
+    if (fieldClass === 'harmless') continue;
+    const value = Reflect.get(parent, name) ?? [];
+    for (const item of Array.isArray(value) ? value : [value])
+      access.push(
+        ...(typeof fieldClass === 'function'
+          ? fieldClass(item, parent)
+          : classify(fieldClass, item)),
+      );
+  }
+  return access;
 }
 
 export function accessTo(kind: HostAccess['kind'], targets: readonly unknown[]): HostAccess[] {

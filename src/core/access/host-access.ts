@@ -86,6 +86,7 @@ export function hostAccessIn(allow: HostAllowance): HostAccess[] {
 
 /** The part of `wanted` that the allowance does not allow. */
 export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowance): HostAccess[] {
+  if (wanted.length === 0) return [];
   const allowed = hostAccessIn(allow);
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }

@@ -36,7 +36,9 @@ const NETWORK_FEATURES: FeatureTable<NetworkSpec> = {
   priority: 'portable',
 };
 
-const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>> = {
+/** `env` and `files` must stay portable, because `patchedSpecsOf` omits those of sites. */
+const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>> &
+  Record<'env' | 'files', 'portable'> = {
   imageDigest: ({ imageDigest }) => (imageDigest ? [] : 'an image that the node pulls itself'),
   engineRuntime: ({ engineRuntime }) => (engineRuntime ? `engineRuntime ${engineRuntime}` : []),
   mounts: ({ mounts }) =>

@@ -96,8 +96,10 @@ function mergeEntries<Entries extends object>(base: Entries, changes: object | u
 }
 
 /**
- * The spec itself, and every other spec that its patches give to some site. None of them has
- * patches or a table, because expanding each of them again would take quadratic time.
+ * The spec itself, and one spec for each set of `fields` that its patches give to some site. These
+ * keep the `env` and `files` of the spec, in which most sites differ, and on which neither host
+ * access nor the choice of an image or an engine depends. None of them has patches or a table,
+ * because expanding each of them again would take quadratic time.
  */
 export function patchedSpecsOf(spec: ServiceSpec): ServiceSpec[] {
   if (!spec.sitePatches && !spec.siteTable) return [spec];
@@ -109,5 +111,10 @@ export function patchedSpecsOf(spec: ServiceSpec): ServiceSpec[] {
     const item = items[cells[at] ?? -1];
     if (typeof item === 'string') texts.add(item);
   }
-  return [base, ...[...texts].map((text) => withPatch(base, readPatch(text)))];
+  const distinct = new Map<string, object>();
+  for (const text of texts) {
+    const { fields } = readPatch(text);
+    if (fields) distinct.set(JSON.stringify(fields), fields);
+  }
+  return [base, ...[...distinct.values()].map((fields) => mergeEntries(base, fields))];
 }
