@@ -11,9 +11,10 @@ export function isEqual(a: unknown, b: unknown): boolean {
       a.length === b.length &&
       a.every((element, index) => isEqual(element, b[index]))
     );
-  const names = new Set([...Object.keys(a), ...Object.keys(b)]);
-  for (const name of names)
-    if (!isEqual(ownField(a as Fields, name), ownField(b as Fields, name))) return false;
+  for (const name of Object.keys(a))
+    if (!isEqual((a as Fields)[name], ownField(b as Fields, name))) return false;
+  for (const name of Object.keys(b))
+    if (!Object.hasOwn(a, name) && (b as Fields)[name] !== undefined) return false;
   return true;
 }
 

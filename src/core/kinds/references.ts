@@ -120,6 +120,14 @@ export function foreignReferences(kind: string, spec: unknown, namespace: string
   return found;
 }
 
+/** `REFERENCE_FIELDS` with each path split into its steps. */
+const REFERENCE_STEPS = new Map(
+  Object.entries(REFERENCE_FIELDS).map(([kind, fields]) => [
+    kind,
+    Object.entries(fields).map(([field, named]) => ({ named, steps: field.split('.') })),
+  ]),
+);
+
 /** Returns a copy of the spec in which `map` has replaced each reference. */
 export function mapReferences<Spec>(
   kind: string,
@@ -127,8 +135,8 @@ export function mapReferences<Spec>(
   map: (one: Reference) => string,
 ): Spec {
   let mapped: unknown = spec;
-  for (const [field, named] of Object.entries(REFERENCE_FIELDS[kind] ?? {}))
-    mapped = mapField(mapped, field.split('.'), [], (name, path) => map({ named, name, path }));
+  for (const { named, steps } of REFERENCE_STEPS.get(kind) ?? [])
+    mapped = mapField(mapped, steps, [], (name, path) => map({ named, name, path }));
   // The cast is safe: only strings were replaced, and by other strings.
   return mapped as Spec;
 }
@@ -139,18 +147,19 @@ export function mapReferences<Spec>(
  */
 function mapField(
   value: unknown,
-  [step, ...rest]: readonly string[],
+  steps: readonly string[],
   path: Reference['path'],
   map: (name: string, path: Reference['path']) => string,
 ): unknown {
+  const step = steps[path.length];
   if (step === undefined) return typeof value === 'string' ? map(value, path) : value;
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
-    const mapped = value.map((element, at) => mapField(element, rest, [...path, at], map));
+    const mapped = value.map((element, at) => mapField(element, steps, [...path, at], map));
     return mapped.every((element, at) => element === value[at]) ? value : mapped;
   }
   const before: unknown = Reflect.get(value, step);
-  const after = mapField(before, rest, [...path, step], map);
+  const after = mapField(before, steps, [...path, step], map);
   return after === before ? value : { ...value, [step]: after };
 }
 

@@ -22,8 +22,8 @@ import { checkModule } from './wasm.ts';
 export function pathOfNul(value: unknown): (string | number)[] | null {
   if (typeof value === 'string') return value.includes('\0') ? [] : null;
   if (typeof value !== 'object' || value === null) return null;
-  for (const [key, part] of Object.entries(value)) {
-    const path = pathOfNul(part);
+  for (const key of Object.keys(value)) {
+    const path = pathOfNul(Reflect.get(value, key));
     if (path !== null) return [Array.isArray(value) ? Number(key) : key, ...path];
   }
   return null;

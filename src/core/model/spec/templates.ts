@@ -32,6 +32,7 @@ interface Template {
 
 /** Replaces every template, including misspelt ones. */
 function replaceTemplates(text: string, replace: (template: Template) => string): string {
+  if (!text.includes('${')) return text;
   return text.replace(TEMPLATE, (found, dollar: string, scope: string, field: string) => {
     const [first = ''] = field.split('.', 1);
     const isSimilar = () =>

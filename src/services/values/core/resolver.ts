@@ -116,7 +116,8 @@ export class SiteResolver {
     const site = this.#siteAt(path);
     return this.#inputsAt(site)
       .sort()
-      .flatMap((input) => this.#findWinners(site, input).slice(0, 1));
+      .map((input) => this.#findWinners(site, input)[0])
+      .filter((winner) => winner !== undefined);
   }
 
   /**
@@ -139,18 +140,18 @@ export class SiteResolver {
     return path === '' ? undefined : (this.#sites.get(path) ?? this.#siteAt(parentPath(path)));
   }
 
-  #ownSources(site: DeclaredResource | undefined): readonly InputSource[] {
-    return site ? [...sourcesOf('Site', site), ...(this.#secretsOfSite.get(site.name) ?? [])] : [];
-  }
-
   #inputsAt(site: DeclaredResource | undefined): string[] {
-    const own = this.#ownSources(site).map(({ input }) => input);
+    const secrets = (site && this.#secretsOfSite.get(site.name)) ?? [];
+    const own = site ? [...inputsOf(site).keys(), ...secrets.map(({ input }) => input)] : [];
     return [...new Set([...own, ...this.#shared.keys()])];
   }
 
   #findWinners(site: DeclaredResource | undefined, input: string): readonly InputSource[] {
-    const own = this.#ownSources(site).filter((source) => source.input === input);
-    if (own.length > 0) return own;
+    const own = site && inputsOf(site).get(input);
+    if (own) return [own];
+    const secrets =
+      site && this.#secretsOfSite.get(site.name)?.filter((one) => one.input === input);
+    if (secrets?.length) return secrets;
     const find = this.#finders.get(input) ?? finderFor(this.#shared.get(input) ?? []);
     this.#finders.set(input, find);
     return find(site);
@@ -219,6 +220,16 @@ function labelsOf(site: DeclaredResource): ParsedLabels {
   const labels = knownLabels.get(site) ?? parseLabels(site.labels);
   knownLabels.set(site, labels);
   return labels;
+}
+
+const knownInputs = new WeakMap<DeclaredResource, ReadonlyMap<string, InputSource>>();
+
+/** The values and labels that a Site itself declares, by input. */
+function inputsOf(site: DeclaredResource): ReadonlyMap<string, InputSource> {
+  const inputs =
+    knownInputs.get(site) ?? new Map(sourcesOf('Site', site).map((one) => [one.input, one]));
+  knownInputs.set(site, inputs);
+  return inputs;
 }
 
 export type SourceKind = 'Site' | 'ValueSet' | 'Secret';

@@ -41,16 +41,17 @@ export function withoutPatches<Spec extends ServiceSpec>(spec: Spec): Spec {
   return rest as Spec; // the field is optional
 }
 
+/** The fields that a patch does not replace as a whole. */
+const OTHER_FIELDS = new Set(['env', 'files', 'secrets', 'sitePatches', 'siteTable']);
+
 /** The patch that turns `base` into `site`, as JSON. Both must use the same secrets. */
 export function createPatch(base: ServiceSpec, site: ServiceSpec): string {
-  const fieldsOf = ({ env, files, secrets, sitePatches, siteTable, ...fields }: ServiceSpec) =>
-    fields;
   const filesOf = ({ files }: ServiceSpec) =>
     Object.fromEntries(files.map((one) => [one.path, one]));
   const templatesOf = ({ secrets, siteTable }: ServiceSpec) =>
     Object.fromEntries((siteTable?.uses ?? secrets).map(({ templates }, at) => [at, templates]));
   return JSON.stringify({
-    fields: findChanges(fieldsOf(base), fieldsOf(site)),
+    fields: findChanges(base, site, OTHER_FIELDS),
     env: findChanges(base.env, site.env),
     files: findChanges(filesOf(base), filesOf(site)),
     templates: findChanges(templatesOf(base), templatesOf(site)),
@@ -58,10 +59,17 @@ export function createPatch(base: ServiceSpec, site: ServiceSpec): string {
 }
 
 /** The entries of `after` that differ, with null for a removed one. Undefined if there are none. */
-function findChanges(before: object, after: object): object | undefined {
-  const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
-  const keys = [...new Set([...old.keys(), ...now.keys()])].sort();
-  const changed = keys.filter((key) => !isEqual(old.get(key), now.get(key)));
+function findChanges(
+  before: object,
+  after: object,
+  skipped?: ReadonlySet<string>,
+): object | undefined {
+  const read = (from: object, key: string): unknown =>
+    Object.hasOwn(from, key) ? Reflect.get(from, key) : undefined;
+  const added = Object.keys(after).filter((key) => !Object.hasOwn(before, key));
+  const changed = [...Object.keys(before), ...added].filter(
+    (key) => !skipped?.has(key) && !isEqual(read(before, key), read(after, key)),
+  );
   if (changed.length === 0) return undefined;
-  return Object.fromEntries(changed.map((key) => [key, now.get(key) ?? null]));
+  return Object.fromEntries(changed.sort().map((key) => [key, read(after, key) ?? null]));
 }
