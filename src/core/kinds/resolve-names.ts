@@ -12,17 +12,22 @@ type Resolved<T> = Result<T, readonly Finding[]>;
 
 /**
  * Replaces the resource's name and the references in its spec with full names. `fallback` is the
- * namespace to use if the manifest specifies none.
+ * namespace to use if the manifest specifies none. `isValidated` recognises the specs that their
+ * schema has already accepted in exactly this form.
  */
-export function resolveNames(resource: Resource, fallback: string): Resolved<Resource> {
+export function resolveNames(
+  resource: Resource,
+  fallback: string,
+  isValidated?: (one: Resource) => boolean,
+): Resolved<Resource> {
   const kind = kindNamed(resource.kind);
   if (!kind?.isNamespaced) return ok(resource);
   const name = fullNameOf(resource.metadata, fallback);
   const named = { ...resource, metadata: { name, labels: resource.metadata.labels } };
   const namespace = namespaceOf(name);
   return (
-    kind.resolveMembers?.(named, (member) => resolveNames(member, namespace)) ??
-    resolveSpec(kind, named, namespace)
+    kind.resolveMembers?.(named, (member) => resolveNames(member, namespace, isValidated)) ??
+    resolveSpec(kind, named, namespace, isValidated)
   );
 }
 
@@ -34,6 +39,7 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   { kind, schema }: { readonly kind: string; readonly schema: z.core.$ZodType },
   holder: T,
   namespace: string,
+  isValidated?: (one: T) => boolean,
 ): Resolved<T> {
   const spec = withFullNames(kind, holder.spec, namespace);
   const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
@@ -44,7 +50,9 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   // Validate both the stored form and the displayed form again, because different names such as
   // `db` and `db.shop` may have resolved to the same one.
   for (const form of new Set([spec, withRelativeNames(kind, spec, namespace)])) {
-    const checked = validate(schema, { ...holder, spec: form });
+    const manifest = { ...holder, spec: form };
+    if (isValidated?.(manifest)) continue;
+    const checked = validate(schema, manifest);
     if (!checked.ok) return checked;
   }
   return ok({ ...holder, spec });

@@ -8,11 +8,14 @@ import type { ProjectSource } from '../../../services/applications/core/project-
 import { convertCompose } from './convert.ts';
 import type { ComposeField, ComposeFinding } from './field.ts';
 import { unpackTree } from './pack-project.ts';
+import type { ParsedFiles } from './parse-yaml.ts';
 import type { VariableLayers } from './variables.ts';
 
 export interface ConversionJob {
   readonly source: ProjectSource;
   readonly variables: Omit<VariableLayers, 'shell'>;
+  /** Asks for the `origins` of the manifests, which are two thirds of a result. */
+  readonly needsOrigins?: boolean;
 }
 
 type Place = ComposeField['place'];
@@ -28,7 +31,7 @@ export interface ConvertedProject {
 export interface ConvertedManifest {
   readonly resource: Resource;
   readonly place: Place;
-  readonly origins: Readonly<Record<string, Place>>;
+  readonly origins: Readonly<Record<string, Place>> | undefined;
 }
 
 export interface ConversionResult {
@@ -40,8 +43,15 @@ export interface ConversionResult {
 /** Yields jobs, and is resumed with the result of each. */
 export type ConversionSteps<Value> = Generator<ConversionJob, Value, ConversionResult>;
 
-export function runConversionJob({ source, variables }: ConversionJob): ConversionResult {
+const parsedSources = new WeakMap<ProjectSource, ParsedFiles>();
+
+/** Jobs with the same `source` object parse its files only once. */
+export function runConversionJob(job: ConversionJob): ConversionResult {
+  const { needsOrigins, source, variables } = job;
+  const parsedFiles = parsedSources.get(source) ?? new Map();
+  parsedSources.set(source, parsedFiles);
   const input = {
+    parsedFiles,
     isFirstRevision: source.revision === undefined,
     tree: unpackTree(source),
     files: source.files,
@@ -58,9 +68,12 @@ export function runConversionJob({ source, variables }: ConversionJob): Conversi
   const used = [...names].sort();
   if (!outcome.ok) return { outcome, used };
   const { isSpread, name, unset } = outcome.value;
-  const manifests = outcome.value.manifests.map((manifest) => ({
-    ...manifest,
-    origins: Object.fromEntries([...manifest.origins].map(([key, { place }]) => [key, place])),
+  const manifests = outcome.value.manifests.map(({ origins, place, resource }) => ({
+    resource,
+    place,
+    origins: needsOrigins
+      ? Object.fromEntries([...origins].map(([key, one]) => [key, one.place]))
+      : undefined,
   }));
   return { outcome: ok({ isSpread, manifests, name, unset: [...unset] }), used };
 }

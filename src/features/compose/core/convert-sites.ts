@@ -40,10 +40,17 @@ import { EXCLUDED_PATCH, listPatches } from '../../../services/values/core/site-
 import { type ConvertedMembers, checkConversion, findPatches } from './compare-sites.ts';
 import type { ConversionSteps, ConvertedManifest, ConvertedProject } from './conversion-job.ts';
 import { findOrigin, type SpecPath } from './draft.ts';
+import {
+  type KnownResult,
+  KnownResults,
+  keyOfValues,
+  type RecentResults,
+  type SiteResult,
+  type SiteValues,
+} from './known-results.ts';
 import { composeLimits } from './limits.ts';
 
 type Checked<Value> = Result<Value, readonly ErrorDetail[]>;
-type Values = Readonly<Record<string, string>>;
 
 /** What `StoredProject.text` contains. */
 interface SealedProject {
@@ -57,10 +64,9 @@ interface SiteConversion extends ConvertedMembers {
   readonly unset: ConvertedProject['unset'];
 }
 
-interface SiteResult {
-  readonly patches: ReadonlyMap<string, string>;
-  readonly unset: ConvertedProject['unset'];
-}
+const TOO_DIFFERENT = refuseWith(
+  `the sites differ in more than ${applicationLimits.projectPatchesLength} bytes; use fewer variables in large files`,
+);
 
 /** Converts one version of a project. Without base members, the first valid result becomes them. */
 class SiteConverter {
@@ -68,20 +74,18 @@ class SiteConverter {
   baseSpec: ApplicationSpec | undefined;
   /** By path. Null for a site that the project does not select. */
   readonly results = new Map<string, Checked<SiteResult> | null>();
+  readonly known = new KnownResults();
+  /** From an earlier converter with the same project, conditions and base. */
+  earlier: KnownResults | undefined;
+  /** The variables and values from which `base` was converted. */
+  baseValues: string | undefined;
   readonly #name: string;
   readonly #project: SealedProject;
   readonly #conditions: SiteConditions;
   readonly #cipher: SecretCipher;
-  /** For each list of variables that a conversion has read: the results by their values. */
-  readonly #known = new Map<
-    string,
-    { names: readonly string[]; results: Map<string, Checked<SiteResult>> }
-  >();
   /** The distinct patches that the application will store, each after the name of its service. */
   readonly #stored = new Set<string>();
   #storedLength = 0;
-  /** The size of everything in `#known`. */
-  #knownBytes = 0;
 
   constructor(
     name: string,
@@ -103,39 +107,38 @@ class SiteConverter {
         if (paths.some((path) => !replaced.has(path))) this.#reserve(new Map([[name, patch]]));
   }
 
-  *convertSites(paths: readonly string[]): ConversionSteps<void> {
-    for (const path of paths) {
-      const values = this.#conditions.valuesAt(path);
-      const known = values && this.#findKnown(values);
-      this.results.set(path, values && (known ?? (yield* this.convert(values))));
-    }
+  *convertSite(path: string): ConversionSteps<void> {
+    const values = this.#conditions.valuesAt(path);
+    this.results.set(path, values && (yield* this.resultFor(values)));
   }
 
-  #findKnown(values: Values): Checked<SiteResult> | undefined {
-    for (const { names, results } of this.#known.values()) {
-      const result = results.get(keyOf(names, values));
-      if (result) return result;
-    }
-    return undefined;
-  }
-
-  *convert(values: Values): ConversionSteps<Checked<SiteResult>> {
-    if (this.#knownBytes > composeLimits.composeSiteResultsBytes)
+  *resultFor(values: SiteValues): ConversionSteps<Checked<SiteResult>> {
+    const known = this.known.find(values);
+    if (known) return known.result;
+    if (this.known.bytes > composeLimits.composeSiteResultsBytes)
       return refuseWith('the results for the other sites are too large; use fewer variables');
+    const earlier = this.earlier?.find(values);
+    // Whether a site's patches fit depends on the other sites.
+    const { names, result: own } =
+      earlier && earlier.result !== TOO_DIFFERENT ? earlier : yield* this.#convert(values);
+    const result = !own.ok || this.#reserve(own.value.patches) ? own : TOO_DIFFERENT;
+    this.known.add(values, { names, result });
+    return result;
+  }
+
+  *#convert(values: SiteValues, needsOrigins = false): ConversionSteps<KnownResult> {
     const { secretKeys: keys, source } = this.#project;
     const namespace = namespaceOf(this.#name);
     // With its namespace, the name cannot mean a member of the application.
     const secret = source.secret ? { name: `${source.secret}.${namespace}`, keys } : undefined;
-    const { outcome, used: names } = yield { source, variables: { secret, site: values } };
-    const converted = outcome.ok ? this.#toMembers(outcome.value) : outcome;
+    const variables = { secret, site: values };
+    const { outcome, used: names } = yield { source, variables, needsOrigins };
+    if (!outcome.ok) return { names, result: outcome };
+    const converted = this.#toMembers(outcome.value);
     const result = converted.ok ? this.#compare(converted.value) : converted;
-    const group = this.#known.get(names.join()) ?? { names, results: new Map() };
-    const key = keyOf(names, values);
-    const kept = result.ok ? [...result.value.patches, result.value.unset] : result.error;
-    this.#knownBytes += jsonSizeOf([names, key, kept]);
-    group.results.set(key, result);
-    this.#known.set(names.join(), group);
-    return result;
+    if (result.ok) this.baseValues ??= JSON.stringify([names, keyOfValues(names, values)]);
+    // Only an error needs the line of each field.
+    return result.ok || needsOrigins ? { names, result } : yield* this.#convert(values, true);
   }
 
   #toMembers(project: ConvertedProject): Checked<SiteConversion> {
@@ -153,9 +156,11 @@ class SiteConverter {
     );
     const written = { spread: isSpread, resources };
     const header = { apiVersion: API_VERSION, kind: applicationKind.kind };
+    const validated = new Map(manifests.map(({ resource }) => [idOf(resource), resource.spec]));
     const resolved = resolveNames(
       { ...header, metadata: { name, labels: {} }, spec: written },
       namespace,
+      (member) => isEqual(member.spec, validated.get(idOf(member))),
     );
     if (!resolved.ok)
       return refused(
@@ -182,11 +187,7 @@ class SiteConverter {
     if (problems.length > 0) return refused(problems);
     if (!this.base) [this.base, this.baseSpec] = [site.members, site.spec];
     const patches = findPatches(this.base, site, this.#conditions);
-    if (!patches.ok) return patches;
-    if (this.#reserve(patches.value)) return ok({ patches: patches.value, unset: site.unset });
-    return refuseWith(
-      `the sites differ in more than ${applicationLimits.projectPatchesLength} bytes; use fewer variables in large files`,
-    );
+    return patches.ok ? ok({ patches: patches.value, unset: site.unset }) : patches;
   }
 
   /** Counts the patches against their limit, unless they would exceed it. */
@@ -213,12 +214,12 @@ class SiteConverter {
   }
 }
 
-function findPlace(manifest: ConvertedManifest | undefined, path: SpecPath) {
-  return manifest && (findOrigin(path, (key) => manifest.origins[key]) ?? manifest.place);
+function idOf({ kind, metadata }: Resource): string {
+  return `${kind}/${shortName(metadata.name)}`;
 }
 
-function keyOf(names: readonly string[], values: Values): string {
-  return JSON.stringify(names.map((name) => (Object.hasOwn(values, name) ? values[name] : null)));
+function findPlace(manifest: ConvertedManifest | undefined, path: SpecPath) {
+  return manifest && (findOrigin(path, (key) => manifest.origins?.[key]) ?? manifest.place);
 }
 
 function refuseWith(message: string, field = ''): Checked<never> {
@@ -245,6 +246,8 @@ export interface ExpansionContext {
   readonly cipher: SecretCipher;
   /** The host permissions of the user in the application's namespace. */
   readonly hostPermissions: readonly Permission[];
+  /** Provides the results of the previous expansion, and receives those of this one. */
+  readonly recent?: RecentResults;
 }
 
 /**
@@ -253,7 +256,7 @@ export interface ExpansionContext {
  */
 export function* expandProject(
   { metadata: { name }, spec }: Resource<ApplicationSpec>,
-  { cipher, hostPermissions, resources, state }: ExpansionContext,
+  { cipher, hostPermissions, recent, resources, state }: ExpansionContext,
 ): ConversionSteps<Checked<ApplicationSpec>> {
   const source = must(spec.source, 'a source');
   const { labels, secret } = source;
@@ -274,11 +277,21 @@ export function* expandProject(
       `${noSites}, so the application would stop everywhere; check them with tendril get sites`,
     );
 
+  const text = JSON.stringify({ source, secretKeys } satisfies SealedProject);
+  const digest = cipher.digest(JSON.stringify([name, text]));
   const converter = new SiteConverter(name, { source, secretKeys }, conditions, cipher);
-  yield* converter.convertSites(paths);
+  let inputs: string | undefined;
+  for (const path of paths) {
+    yield* converter.convertSite(path);
+    if (inputs !== undefined || converter.baseValues === undefined) continue;
+    // compose/reuse-is-exact: patches are relative to the base, so that is always converted.
+    inputs = JSON.stringify([digest, conditions.rules, converter.baseValues]);
+    converter.earlier = recent?.find(name, inputs);
+  }
+  if (inputs !== undefined) recent?.keep(name, inputs, converter.known);
   if (!isSelecting) {
     const defaults = new SiteConditions(state, name, { hostPermissions, labels: {} }, resources);
-    const result = yield* converter.convert(defaults.valuesAt('') ?? {});
+    const result = yield* converter.resultFor(defaults.valuesAt('') ?? {});
     if (!result.ok) return refused([...result.error, { field: '', message: noSites }]);
   }
   const { baseSpec, results } = converter;
@@ -288,8 +301,6 @@ export function* expandProject(
     const sitePatches = one.kind === 'Service' && patches[one.metadata.name];
     return sitePatches ? { ...one, spec: { ...Object(one.spec), sitePatches } } : one;
   });
-  const text = JSON.stringify({ source, secretKeys } satisfies SealedProject);
-  const digest = cipher.digest(JSON.stringify([name, text]));
   return ok({
     commit: spec.commit,
     spread: baseSpec.spread,
@@ -350,6 +361,6 @@ export function* convertStaleSites(
   );
   const base = readMembers(current).filter((member) => kindOfMember(member) !== 'Artifact');
   converter.continueFrom(base, new Set(stale));
-  yield* converter.convertSites(stale);
+  for (const path of stale) yield* converter.convertSite(path);
   return { type: 'storeSitePatches', name, version, createdAtMs, ...converter.stored };
 }

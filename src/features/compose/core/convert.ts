@@ -37,6 +37,7 @@ import { convertDependencies, convertLifecycle, convertUpdate } from './lifecycl
 import { type ComposeText, ProjectLoader } from './load-project.ts';
 import { withoutDuplicates } from './merge.ts';
 import { convertNetworks, type ProjectNaming } from './networks.ts';
+import type { ParsedFiles } from './parse-yaml.ts';
 import { convertPorts } from './ports.ts';
 import { ProjectFiles } from './project-files.ts';
 import { type FileSettings, ProjectVariables, type VariableSources } from './project-variables.ts';
@@ -69,6 +70,8 @@ export interface ComposeInput extends VariableSources {
    * one, invalid values are left out, and only the errors that stop the conversion are reported.
    */
   readonly standIn?: string | undefined;
+  /** From the earlier conversions of this project for the same `target`. */
+  readonly parsedFiles?: ParsedFiles;
 }
 
 export interface ComposeManifest {
@@ -131,7 +134,7 @@ function inOrder(findings: ReadonlyMap<string, ComposeFinding>): ComposeFinding[
 
 function convertProject(input: ComposeInput, findings: ComposeFindings, used: Set<string>) {
   const files = new ProjectFiles(input.tree);
-  const loader = new ProjectLoader(files);
+  const loader = new ProjectLoader(files, input.parsedFiles ?? new Map());
   const context = { findings, folder: '', variables: createScope(input.variables, used) };
   const start = startOf({ ...context, file: input.files[0]?.path ?? '' });
   const settings = new ProjectVariables(start, files, input);

@@ -38,15 +38,18 @@ export class ComposeFindings {
     this.#isPerSite = isPerSite;
   }
 
-  /** Counts the YAML tokens of a per-site project, before they are parsed. Throws like `count`. */
-  countTokens(file: ComposeField, tokens: Iterable<string>): void {
-    const max = composeLimits.composePerSiteValues;
-    for (const token of this.#isPerSite ? tokens : []) {
-      // Each line and each escape sequence of a string costs the parser as much as a token.
-      this.#tokens += token === '\n' ? 1 : token.split(/[\n\\]/, max + 1).length;
+  /**
+   * Counts the YAML tokens of a per-site project before they are parsed, and returns the sum of
+   * `counts`. Throws like `count`.
+   */
+  countTokens(file: ComposeField, counts: Iterable<number>): number {
+    const [before, max] = [this.#tokens, composeLimits.composePerSiteValues];
+    for (const count of this.#isPerSite ? counts : []) {
+      this.#tokens += count;
       if (this.#tokens > max)
         file.stop(`a per-site project has at most ${max} YAML tokens; split it into two projects`);
     }
+    return this.#tokens - before;
   }
 
   /** Counts a value against the limits. Throws `ConversionStopped` above them. */
@@ -154,11 +157,16 @@ export class ComposeField {
   }
 
   at(key: string, ...more: readonly string[]): ComposeField {
+    let field = this.#child(key);
+    for (const next of more) field = field.#child(next);
+    return field;
+  }
+
+  #child(key: string): ComposeField {
     const found = this.value instanceof Map ? this.value.get(key) : undefined;
-    const field =
-      found ?? new ComposeField(null, { ...this.origin, path: [...this.origin.path, key] });
-    const [next, ...rest] = more;
-    return next === undefined ? field : field.at(next, ...rest);
+    if (found) return found;
+    const { column, document, line, path } = this.origin;
+    return new ComposeField(null, { document, path: [...path, key], line, column });
   }
 
   has(key: string): boolean {

@@ -15,7 +15,7 @@ import { checkFields } from './field-table.ts';
 import { composeLimits } from './limits.ts';
 import { toLongForms } from './long-forms.ts';
 import { mergeFields } from './merge.ts';
-import { parseComposeYaml } from './parse-yaml.ts';
+import { type ParsedFiles, parseComposeYaml } from './parse-yaml.ts';
 import { folderOf, type ProjectFiles } from './project-files.ts';
 import { readDotEnv, withEnvFiles } from './project-variables.ts';
 import { substituteVariables } from './substitute.ts';
@@ -34,19 +34,23 @@ const SECTIONS = ['services', 'networks', 'volumes', 'secrets', 'configs', 'mode
 
 export class ProjectLoader {
   readonly #files: ProjectFiles;
+  readonly #parsedFiles: ParsedFiles;
   /** The files that `extends` has loaded, for each scope of variables. */
   readonly #bases = new Map<VariableScope, Map<string, ComposeField>>();
   #loaded = 0;
 
-  constructor(files: ProjectFiles) {
+  constructor(files: ProjectFiles, parsedFiles: ParsedFiles) {
     this.#files = files;
+    this.#parsedFiles = parsedFiles;
   }
 
   /** Returns the last `name` in the files, which the rest of the files can use as a variable. */
   findName(texts: readonly ComposeText[], context: ProjectContext): string | undefined {
     const names = texts
       .filter(({ text }) => /^["']?name["']?[ \t]*:|^[ \t]*\{/m.test(text))
-      .flatMap(({ path, text }) => parseComposeYaml(text, { ...context, file: path }))
+      .flatMap(({ path, text }) =>
+        parseComposeYaml(text, { ...context, file: path }, this.#parsedFiles),
+      )
       .map((root) => substituteVariables(root.at('name')).word());
     return names.findLast((name) => name !== undefined);
   }
@@ -71,7 +75,7 @@ export class ProjectLoader {
     const document = { ...context, file: path };
     if (++this.#loaded > composeLimits.composeFiles)
       startOf(document).stop(`the project loads more than ${composeLimits.composeFiles} files`);
-    return parseComposeYaml(text, document).map((written) => {
+    return parseComposeYaml(text, document, this.#parsedFiles).map((written) => {
       const root = substituteVariables(written);
       root.entries();
       const count = root.at('services').entries().length;

@@ -21,7 +21,13 @@ import {
 } from 'yaml';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isNestedTooDeeply } from '../../../core/base/limits/yaml-depth.ts';
-import { ComposeField, type FieldMarks, type FieldOrigin, type SourceDocument } from './field.ts';
+import {
+  ComposeField,
+  type FieldMarks,
+  type FieldOrigin,
+  type SourceDocument,
+  startOf,
+} from './field.ts';
 import { composeLimits } from './limits.ts';
 
 const TAGS: Readonly<Record<string, FieldMarks['tag']>> = {
@@ -29,46 +35,86 @@ const TAGS: Readonly<Record<string, FieldMarks['tag']>> = {
   '!override': 'override',
 };
 
+/** The syntax of a file, which depends on no variable. */
+interface YamlSyntax {
+  readonly tokens: number;
+  readonly lines: LineCounter;
+  readonly documents: readonly (readonly [Document.Parsed, AliasTargets])[];
+}
+
+type AliasTargets = ReadonlyMap<Alias, Node | undefined>;
+
+/**
+ * Files by their text. The conversions of one project for its sites share this map, because parsing
+ * takes longer than all other steps together.
+ */
+export type ParsedFiles = Map<string, YamlSyntax>;
+
 /** Returns the non-empty documents of a file. Stops the conversion if the YAML is invalid. */
-export function parseComposeYaml(text: string, document: SourceDocument): ComposeField[] {
-  const lineCounter = new LineCounter();
+export function parseComposeYaml(
+  text: string,
+  document: SourceDocument,
+  parsedFiles: ParsedFiles,
+): ComposeField[] {
+  const known = parsedFiles.get(text);
+  if (known) document.findings.countTokens(startOf(document), [known.tokens]);
+  const syntax = known ?? parseSyntax(text, startOf(document));
+  parsedFiles.set(text, syntax);
   const originAt: Locate = (offset, path) => {
-    const { col, line } = lineCounter.linePos(offset);
+    const { col, line } = syntax.lines.linePos(offset);
     return { document, path, line: Math.max(line, 1), column: Math.max(col, 1) };
   };
-  const stop = (offset: number, message: string) =>
-    new ComposeField(null, originAt(offset, [])).stop(message);
+  return syntax.documents.flatMap(([parsed, targets]) => {
+    const [error] = parsed.errors;
+    if (error) new ComposeField(null, originAt(error.pos[0], [])).stop(error.message);
+    const start = originAt(parsed.contents?.range[0] ?? 0, []);
+    const root = new YamlReader(targets, originAt).read(parsed.contents, start, 0);
+    return root.isSet ? root : [];
+  });
+}
+
+function parseSyntax(text: string, file: ComposeField): YamlSyntax {
   if (text.length > limits.manifestBytes)
-    stop(0, `has more than ${limits.manifestBytes} characters`);
-  document.findings.countTokens(new ComposeField(null, originAt(0, [])), new Lexer().lex(text));
-  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) stop(0, 'is nested too deeply');
+    file.stop(`has more than ${limits.manifestBytes} characters`);
+  const tokens = file.origin.document.findings.countTokens(file, weighTokens(text));
+  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) file.stop('is nested too deeply');
+  const lineCounter = new LineCounter();
   // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
   // because it takes quadratic time.
   const options = { lineCounter, prettyErrors: false, schema: 'failsafe', uniqueKeys: false };
-  return [...parseAllDocuments(text, options)].flatMap((parsed) => {
-    const [error] = parsed.errors;
-    if (error) stop(error.pos[0], error.message);
-    const start = originAt(parsed.contents?.range[0] ?? 0, []);
-    const root = new YamlReader(parsed, originAt).read(parsed.contents, start, 0);
-    return root.isSet ? root : [];
+  const documents = [...parseAllDocuments(text, options)].map(
+    (parsed) => [parsed, findAliasTargets(parsed)] as const,
+  );
+  return { tokens, lines: lineCounter, documents };
+}
+
+/** Each line and each escape sequence of a string costs the parser as much as a token. */
+function* weighTokens(text: string): Iterable<number> {
+  for (const token of new Lexer().lex(text))
+    yield token === '\n' ? 1 : token.split(/[\n\\]/, composeLimits.composePerSiteValues + 1).length;
+}
+
+function findAliasTargets(parsed: Document.Parsed): AliasTargets {
+  const targets = new Map<Alias, Node | undefined>();
+  const anchors = new Map<string, Node>();
+  visit(parsed, {
+    Node: (_, node) => {
+      if (isAlias(node)) targets.set(node, anchors.get(node.source));
+      else if (node.anchor) anchors.set(node.anchor, node);
+    },
   });
+  return targets;
 }
 
 type Locate = (offset: number, path: FieldOrigin['path']) => FieldOrigin;
 
 class YamlReader {
+  readonly #targets: AliasTargets;
   readonly #locate: Locate;
-  readonly #targets = new Map<Alias, Node | undefined>();
 
-  constructor(parsed: Document.Parsed, locate: Locate) {
+  constructor(targets: AliasTargets, locate: Locate) {
+    this.#targets = targets;
     this.#locate = locate;
-    const anchors = new Map<string, Node>();
-    visit(parsed, {
-      Node: (_, node) => {
-        if (isAlias(node)) this.#targets.set(node, anchors.get(node.source));
-        else if (node.anchor) anchors.set(node.anchor, node);
-      },
-    });
   }
 
   read(written: unknown, origin: FieldOrigin, depth: number): ComposeField {

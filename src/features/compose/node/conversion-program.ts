@@ -4,11 +4,12 @@
  */
 import { writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 
 const PROGRAM = 'await (await import(process.argv[1])).serveJobs()';
 export const NODE_ARGS = ['--input-type=module', '-e', PROGRAM, import.meta.url];
 
-/** Speaks the protocol of `LimitedProcess`. @public */
+/** Speaks the protocol of `LimitedProcess`. A job without a source has the previous one. @public */
 export async function serveJobs(): Promise<void> {
   const { runConversionJob } = await import('../core/conversion-job.ts');
   const respond = (value: object) => writeFileSync(3, `${JSON.stringify(value)}\n`);
@@ -18,6 +19,10 @@ export async function serveJobs(): Promise<void> {
     process.exit(1);
   });
   respond({});
-  for await (const line of createInterface({ input: process.stdin }))
-    respond(runConversionJob(JSON.parse(line)));
+  let source: ProjectSource | undefined;
+  for await (const line of createInterface({ input: process.stdin })) {
+    const job = JSON.parse(line);
+    source = job.source ?? source;
+    respond(runConversionJob({ ...job, source }));
+  }
 }

@@ -51,6 +51,20 @@ describe('compose/isolated-conversion', () => {
   });
 });
 
+it('a process receives a source once for consecutive jobs, and a new process again', async () => {
+  const program = PROGRAM.replace(/outcome: .*\]/, "used: [String('source' in JSON.parse(line))]");
+  runner = new ConversionRunner({ clock, logger: { warn: () => undefined } }, ['-e', program]);
+  const [one, other] = ['one', 'other'].map((project) => ({ project, files: [], labels: {} }));
+  function* send(...sources: (typeof one)[]): ConversionSteps<string> {
+    const sent: string[] = [];
+    for (const source of sources) if (source) sent.push(...(yield { source, variables: {} }).used);
+    return sent.join();
+  }
+  expect(await runner.run(send(one, one, other, one, one))).toBe('true,false,true,true,false');
+  clock.advance(60_000);
+  expect(await runner.run(send(one))).toBe('true');
+});
+
 it('jobs share a process, which exits when it is idle', async () => {
   const pid = await runner.run(convert(''));
   expect(await runner.run(convert(''))).toBe(pid);

@@ -26,6 +26,8 @@ export class ConversionRunner {
   readonly #args: readonly string[];
   readonly #queue = new SerialQueue();
   #process: LimitedProcess | null = null;
+  /** The source that the process has received and parsed for its previous job. */
+  #sentSource: ConversionJob['source'] | null = null;
   #cancelExit: (() => void) | null = null;
   #isStopped = false;
 
@@ -56,7 +58,9 @@ export class ConversionRunner {
     this.#requireRunning();
     this.#cancelExit?.();
     const child = this.#process?.hasEnded === false ? this.#process : await this.#start();
-    const response = await child.request(job);
+    const source = job.source === this.#sentSource ? undefined : job.source;
+    this.#sentSource = job.source;
+    const response = await child.request({ ...job, source });
     this.#requireRunning();
     if (!response.ok) {
       const message = `the converter ${response.error}; try again, or split the project in two`;
@@ -68,6 +72,7 @@ export class ConversionRunner {
 
   async #start(): Promise<LimitedProcess> {
     const { clock, logger } = this.#components;
+    this.#sentSource = null;
     this.#process = new LimitedProcess(clock, {
       args: this.#args,
       memoryBytes: composeLimits.composeMemoryBytes,

@@ -21,6 +21,7 @@ import type { ApplicationSpec } from '../../../services/applications/core/schema
 import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
 import { resourcesWith } from '../../../services/values/core/resolver.ts';
 import type { ConversionSteps } from '../core/conversion-job.ts';
+import { RecentResults } from '../core/known-results.ts';
 import type { ConversionRunner } from './conversion-runner.ts';
 
 export interface ProjectConverterComponents {
@@ -49,6 +50,7 @@ export class ProjectConverter {
   readonly #backOffs = new Map<string, number>();
   /** Aborts at the end of the next check that has not begun yet. */
   #nextCheck = new AbortController();
+  readonly #recent = new RecentResults();
   #cancelCheck: (() => void) | null = null;
   #runner: ConversionRunner | null = null;
   #isChecking = false;
@@ -67,7 +69,13 @@ export class ProjectConverter {
     const { expandProject } = await import('../core/convert-sites.ts');
     const { state } = this.#components.driver.core;
     const resources = resourcesWith(state, pending);
-    const context = { cipher: this.#cipher(), hostPermissions, resources, state };
+    const context = {
+      cipher: this.#cipher(),
+      hostPermissions,
+      recent: this.#recent,
+      resources,
+      state,
+    };
     const result = await this.#run(expandProject(application, context));
     if (!result.ok) throw new CodedError('invalid_manifest', '', result.error);
     return result.value;

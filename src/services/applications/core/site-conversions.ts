@@ -57,10 +57,11 @@ export class SiteConditions {
   readonly hostPermissions: ProjectRules['hostPermissions'];
   readonly allowance: HostAllowance;
   readonly hasQuota: boolean;
+  /** The conditions that all sites share, in a form that is the same on every replica. */
+  readonly rules: string;
   readonly #labels: ProjectRules['labels'];
   readonly #resolver: SiteResolver;
-  /** The conditions that all sites share, in a form that is the same on every replica. */
-  readonly #rules: string;
+  readonly #values = new Map<string, Readonly<Record<string, string>> | null>();
 
   constructor(
     state: OrchestratorState,
@@ -73,7 +74,7 @@ export class SiteConditions {
     this.hasQuota = quotaOf(state, namespaceOf(application)) !== undefined;
     this.#labels = labels;
     const allowed = hostAccessIn(this.allowance).map(describeHostAccess);
-    this.#rules = JSON.stringify([hostPermissions, allowed, this.hasQuota]);
+    this.rules = JSON.stringify([hostPermissions, allowed, this.hasQuota]);
     this.#resolver = new SiteResolver(resources);
   }
 
@@ -84,22 +85,27 @@ export class SiteConditions {
 
   /** The site's values, or null if it lacks the declared labels (values/declared-sites-only). */
   valuesAt(path: string): Readonly<Record<string, string>> | null {
+    const values = this.#values.get(path) ?? this.#findValues(path);
+    this.#values.set(path, values);
+    return values;
+  }
+
+  #findValues(path: string): Readonly<Record<string, string>> | null {
     const isSelected = Object.entries(this.#labels).every(
       ([key, value]) => this.#resolver.sourceOf(path, `labels.${key}`)?.item === value,
     );
     if (!isSelected) return null;
     const values = this.#resolver
       .sourcesAt(path)
-      .flatMap(({ input, item }) =>
-        input.startsWith('values.') ? [[input.slice('values.'.length), item]] : [],
-      );
+      .filter(({ input }) => input.startsWith('values.'))
+      .map(({ input, item }) => [input.slice('values.'.length), item]);
     return Object.fromEntries(values);
   }
 
   /** Changes whenever the site has to be converted again. Undefined if the site is not declared. */
   digestOf(path: string): string | undefined {
     if (!this.#resolver.hasRow(path)) return undefined;
-    const text = JSON.stringify(this.valuesAt(path)) + this.#rules;
+    const text = JSON.stringify(this.valuesAt(path)) + this.rules;
     return [textHash([text]), textHash([text, text])].map((one) => one.toString(36)).join('-');
   }
 }

@@ -30,8 +30,10 @@ export function finish<Value>(steps: ConversionSteps<Value>): { value: Value; co
   const transmit = <Data>(data: Data): Data => JSON.parse(JSON.stringify(data));
   let step = steps.next();
   let count = 0;
-  for (; !step.done; count += 1)
-    step = steps.next(transmit(runConversionJob(transmit(step.value))));
+  const source = step.done ? undefined : transmit(step.value.source);
+  for (; source && !step.done; count += 1)
+    step = steps.next(transmit(runConversionJob({ ...transmit(step.value), source })));
+  assert(step.done, 'the conversion has ended');
   return { value: step.value, count };
 }
 
