@@ -56,6 +56,7 @@ function applyRoute(api: Api): void {
     async (request) => {
       const { backend } = request;
       const resources = await admitResources(backend, request.body.resources);
+      await nextTurn(); // completing and applying a project for many sites each take a while
       const respond = (results: ApplyResult[]) => {
         // The status is 200 even if a resource is refused, so the trace needs the error code.
         const code = results.find(({ error }) => error)?.error?.code;

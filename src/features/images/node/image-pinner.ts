@@ -12,6 +12,7 @@ import {
   HOST_PERMISSIONS,
   hostAccessOf,
 } from '../../../core/access/host-access.ts';
+import { must } from '../../../core/base/assert.ts';
 import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import type { StoreSitePatches } from '../../../core/model/application-requests.ts';
@@ -177,31 +178,36 @@ export class ImagePinner {
 
   /** Checks the pinned images of a program, and records the new ones. */
   async #admit(namespace: string, program: ServiceSpec, isDryRun = false): Promise<void> {
+    const containers = containersOf(program);
+    // The sites of a per-site project have many specs, but few images.
+    const keyOfUse = ({ image, imageDigest, imageLogin }: ContainerProgram) =>
+      JSON.stringify([image, imageDigest, imageLogin]);
+    for (const users of Map.groupBy(containers, keyOfUse).values())
+      await this.#admitImage(namespace, users, isDryRun);
+  }
+
+  /** All of `users` name the same image, with the same login. */
+  async #admitImage(namespace: string, users: readonly ContainerProgram[], isDryRun: boolean) {
     const { driver, resolver } = this.#components;
-    for (const spec of containersOf(program)) {
-      if (spec.imageDigest === undefined) {
-        this.#requireNoKeys(namespace, spec);
-        continue;
-      }
-      const id = { namespace, digest: spec.imageDigest };
-      const key = keyOf(id, spec.image);
-      const stored = driver.core.state.part(ImageTable).get(id);
-      const known = this.find(id, spec.image);
-      if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
-      // The same file may have added a key to the namespace since the image was resolved.
-      const image = await resolver.complete(known, {
-        namespace,
-        image: spec.image,
-        imageLogin: spec.imageLogin,
-      });
-      this.#checkPusher(image, spec);
-      if (isDryRun) continue;
-      if (this.#needsRecord(image, known !== stored)) {
-        const outcome = await driver.submit({ type: 'tagImage', image });
-        if (!outcome.ok) throw refusalError(outcome.error);
-      }
-      this.#unrecorded.delete(key);
+    const spec = must(users[0], 'a user of the image');
+    if (spec.imageDigest === undefined) return this.#requireNoKeys(namespace, spec);
+    const id = { namespace, digest: spec.imageDigest };
+    const stored = driver.core.state.part(ImageTable).get(id);
+    const known = this.find(id, spec.image);
+    if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
+    // The same file may have added a key to the namespace since the image was resolved.
+    const image = await resolver.complete(known, {
+      namespace,
+      image: spec.image,
+      imageLogin: spec.imageLogin,
+    });
+    for (const user of users) this.#checkPusher(image, user);
+    if (isDryRun) return;
+    if (this.#needsRecord(image, known !== stored)) {
+      const outcome = await driver.submit({ type: 'tagImage', image });
+      if (!outcome.ok) throw refusalError(outcome.error);
     }
+    this.#unrecorded.delete(keyOf(id, spec.image));
   }
 
   /** An unused image is recorded again, so that it is not removed before the request commits. */
