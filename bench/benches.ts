@@ -66,6 +66,12 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./compose.ts')).compose,
   },
   {
+    name: 'projects',
+    needs: [...NETWORK, 'busybox', 'runc'],
+    summary: 'CPU time to apply a per-site project to 1,000 Sites, and to update 200 containers',
+    load: async () => (await import('./projects.ts')).projects,
+  },
+  {
     name: 'scale',
     summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
     load: async () => (await import('./scale.ts')).scale,

@@ -1,5 +1,5 @@
 /** Reads from /proc how much memory, processor time and disk writes a process has used. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** USER_HZ: Linux reports CPU time in hundredths of a second (time(7)). */
@@ -81,11 +81,31 @@ export function sumResidentBytes(pids: readonly number[]): number {
 }
 
 export function readCpuMs(pid: number): number {
+  return readTicks(pid).ownTicks * TICK_MS;
+}
+
+/** The CPU time of a process and of all its descendants, whether they have exited or not. */
+export function readTreeCpuMs(root: number): number {
+  const all = readdirSync('/proc').flatMap((name) => {
+    try {
+      return /^\d+$/.test(name) ? readTicks(Number(name)) : [];
+    } catch {
+      return []; // the process has just exited
+    }
+  });
+  const children = Map.groupBy(all, ({ parent }) => parent);
+  const sum = ({ ownTicks, pid, reapedTicks }: ReturnType<typeof readTicks>): number =>
+    (children.get(pid) ?? []).reduce((ticks, one) => ticks + sum(one), ownTicks + reapedTicks);
+  return sum(readTicks(root)) * TICK_MS;
+}
+
+function readTicks(pid: number) {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // Field 2 is the name in parentheses, which may contain spaces. Fields 14 and 15 are the times
+  // Field 2 is the name in parentheses, which may contain spaces. Fields 14 to 17 are the times
   // (proc(5)).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+  const sumAt = (at: number) => Number(fields[at]) + Number(fields[at + 1]);
+  return { pid, parent: Number(fields[1]), ownTicks: sumAt(11), reapedTicks: sumAt(13) };
 }
 
 function parseNumber(text: string, pattern: RegExp): number {

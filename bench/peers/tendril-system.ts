@@ -1,11 +1,8 @@
 /** Tendril with its default settings, with processes or with containers. */
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import { type Deployment, startDeployment } from '../../test/rig/deployment.ts';
-import { writeOciLayout } from '../../test/rig/distribution.ts';
-import { writeBusyboxTar } from '../../test/rig/docker.ts';
+import { startDeployment } from '../../test/rig/deployment.ts';
 import { removeInstanceGroups } from '../../test/rig/instance-processes.ts';
+import { pushBusybox } from '../busybox.ts';
 import { CLEARED_VARIABLES } from '../with-deployment.ts';
 import { IMAGE_NAME, startEngines } from './engines.ts';
 import type { StartPeerSystem } from './system.ts';
@@ -33,7 +30,7 @@ export function tendrilWith(backend: 'process' | 'engine' | 'builtin'): StartPee
       await site.abandon();
       for (const { uid } of site.processes.values()) if (uid !== null) removeInstanceGroups(uid);
     });
-    if (backend === 'builtin') await pushBusybox(site);
+    if (backend === 'builtin') await pushBusybox(site, IMAGE_NAME);
     const api = site.api('root');
     const { software } = await api.status();
     return {
@@ -55,19 +52,4 @@ export function tendrilWith(backend: 'process' | 'engine' | 'builtin'): StartPee
       },
     };
   };
-}
-
-async function pushBusybox(site: Deployment): Promise<void> {
-  const pathOf = (name: string) => join(site.directory, 'image', name);
-  await writeBusyboxTar(pathOf(''), pathOf('layer.tar'));
-  await writeOciLayout(pathOf('layout'), { layers: [pathOf('layer.tar')] });
-  execFileSync('tar', ['-cf', pathOf('image.tar'), '-C', pathOf('layout'), '.']);
-  const { exitCode, stderr } = await site.cli(
-    'image',
-    'push',
-    IMAGE_NAME,
-    '--archive',
-    pathOf('image.tar'),
-  );
-  if (exitCode !== 0) throw new Error(stderr);
 }
