@@ -19,7 +19,7 @@ const QUICK = { sites: 20, runs: 1, containers: [2, 4] } as const;
 const IMAGE = 'box:1';
 const SITES_PER_FILE = 200;
 
-/** Appends the CPU time of each long turn of the event loop to `blocks`, next to the config file. */
+/** Appends the CPU time of each long turn of the event loop to `blocks`, beside the config. */
 const BLOCK_PROBE = `import { appendFileSync } from 'node:fs';
   const file = process.env.TENDRIL_CONFIG.replace(/[^/]*$/, 'blocks');
   const read = () => Object.values(process.threadCpuUsage()).reduce((a, b) => a + b) / 1000;

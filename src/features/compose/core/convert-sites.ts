@@ -37,9 +37,14 @@ import {
 import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
 import { EXCLUDED_PATCH, listPatches } from '../../../services/values/core/site-patches.ts';
-import { type ConvertedMembers, checkConversion, findPatches } from './compare-sites.ts';
 import type { ConversionSteps, ConvertedManifest, ConvertedProject } from './conversion-job.ts';
 import { findOrigin, type SpecPath } from './draft.ts';
+import { composeLimits } from './limits.ts';
+import {
+  type ConvertedMembers,
+  checkConversion,
+  findPatches,
+} from './site-results/compare-sites.ts';
 import {
   type KnownResult,
   KnownResults,
@@ -47,8 +52,7 @@ import {
   type RecentResults,
   type SiteResult,
   type SiteValues,
-} from './known-results.ts';
-import { composeLimits } from './limits.ts';
+} from './site-results/known-results.ts';
 
 type Checked<Value> = Result<Value, readonly ErrorDetail[]>;
 

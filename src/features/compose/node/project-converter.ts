@@ -21,7 +21,7 @@ import type { ApplicationSpec } from '../../../services/applications/core/schema
 import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
 import { resourcesWith } from '../../../services/values/core/resolver.ts';
 import type { ConversionSteps } from '../core/conversion-job.ts';
-import { RecentResults } from '../core/known-results.ts';
+import { RecentResults } from '../core/site-results/known-results.ts';
 import type { ConversionRunner } from './conversion-runner.ts';
 
 export interface ProjectConverterComponents {

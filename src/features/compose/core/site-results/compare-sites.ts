@@ -9,25 +9,25 @@ import {
   describeHostAccess,
   HOST_PERMISSIONS,
   hostAccessOf,
-} from '../../../core/access/host-access.ts';
-import { isEqual } from '../../../core/base/equal.ts';
-import { ok, type Result, refused } from '../../../core/base/result.ts';
-import { chargeOf } from '../../../core/capacity/vectors.ts';
-import type { MemberRequest } from '../../../core/model/application-requests.ts';
-import type { ErrorDetail } from '../../../core/model/errors.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { siteInputsOf } from '../../../core/model/spec/templates.ts';
-import { hasState } from '../../../core/model/spec/volume.ts';
-import { checkHostPorts } from '../../../services/applications/core/check-members.ts';
+} from '../../../../core/access/host-access.ts';
+import { isEqual } from '../../../../core/base/equal.ts';
+import { ok, type Result, refused } from '../../../../core/base/result.ts';
+import { chargeOf } from '../../../../core/capacity/vectors.ts';
+import type { MemberRequest } from '../../../../core/model/application-requests.ts';
+import type { ErrorDetail } from '../../../../core/model/errors.ts';
+import type { ServiceSpec } from '../../../../core/model/spec/service.ts';
+import { siteInputsOf } from '../../../../core/model/spec/templates.ts';
+import { hasState } from '../../../../core/model/spec/volume.ts';
+import { checkHostPorts } from '../../../../services/applications/core/check-members.ts';
 import {
   describeMember,
   idOfMember,
   isServiceMember,
-} from '../../../services/applications/core/member-requests.ts';
-import { isSameResource, writeMember } from '../../../services/applications/core/records.ts';
-import type { SiteConditions } from '../../../services/applications/core/site-conversions.ts';
-import { createPatch } from '../../../services/values/core/site-patches.ts';
-import type { SpecPath } from './draft.ts';
+} from '../../../../services/applications/core/member-requests.ts';
+import { isSameResource, writeMember } from '../../../../services/applications/core/records.ts';
+import type { SiteConditions } from '../../../../services/applications/core/site-conversions.ts';
+import { createPatch } from '../../../../services/values/core/site-patches.ts';
+import type { SpecPath } from '../draft.ts';
 
 /** The Services and Secrets of one conversion. */
 export interface ConvertedMembers {

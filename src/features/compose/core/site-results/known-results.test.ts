@@ -1,15 +1,15 @@
 /** How much work the conversions of a per-site project take, and that saving it changes nothing. */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
 import { describe, expect, test } from 'vitest';
-import type { Permission } from '../../../core/access/permissions.ts';
-import { ok } from '../../../core/base/result.ts';
-import { cipher, Fleet } from '../../../services/values/core/testing/fleet.ts';
-import { convertCompose } from './convert.ts';
-import { expandProject } from './convert-sites.ts';
+import type { Permission } from '../../../../core/access/permissions.ts';
+import { ok } from '../../../../core/base/result.ts';
+import { cipher, Fleet } from '../../../../services/values/core/testing/fleet.ts';
+import { convertCompose } from '../convert.ts';
+import { expandProject } from '../convert-sites.ts';
+import { composeLimits } from '../limits.ts';
+import type { ParsedFiles } from '../parse-yaml.ts';
+import { finish, packShop } from '../testing/per-site.ts';
 import { KnownResults, RecentResults } from './known-results.ts';
-import { composeLimits } from './limits.ts';
-import type { ParsedFiles } from './parse-yaml.ts';
-import { finish, packShop } from './testing/per-site.ts';
 
 const TEXT = `services:
   db: { image: db }

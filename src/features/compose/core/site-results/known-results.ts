@@ -4,11 +4,11 @@
  *  - compose/reuse-is-exact: A result is used again only if everything that its conversion has read
  *    is the same, so `apply` stores what it would store after converting every site.
  */
-import type { Result } from '../../../core/base/result.ts';
-import type { ErrorDetail } from '../../../core/model/errors.ts';
-import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
-import type { ConvertedProject } from './conversion-job.ts';
-import { composeLimits } from './limits.ts';
+import type { Result } from '../../../../core/base/result.ts';
+import type { ErrorDetail } from '../../../../core/model/errors.ts';
+import { jsonSizeOf } from '../../../../core/model/messages/json-size.ts';
+import type { ConvertedProject } from '../conversion-job.ts';
+import { composeLimits } from '../limits.ts';
 
 export type SiteValues = Readonly<Record<string, string>>;
 
