@@ -25,7 +25,7 @@ export class WaveFleet extends Scenario {
   common: object = {};
   /** Fields of single members, by their names. */
   own: Record<string, object> = {};
-  /** Entries such as `ulm 2`, for a version that crashes at one site. */
+  /** Entries such as `ulm 2` or `ulm 2 shop-till`, for a version that crashes at one site. */
   readonly crashing = new Set<string>();
   /** The sites that have ever started each version. */
   readonly #started = new Map<string, Set<string>>();
@@ -116,10 +116,11 @@ export class WaveFleet extends Scenario {
   async run(seconds: number): Promise<void> {
     for (let step = 0; step < seconds * 4; step++) {
       await this.world.run(250);
-      for (const { host, id, site, spec } of this.#programs()) {
+      for (const { host, id, service, site, spec } of this.#programs()) {
         const version = spec.env.VERSION ?? '';
         this.#started.set(version, (this.#started.get(version) ?? new Set<string>()).add(site));
-        if (version === 'bad' || this.crashing.has(`${site} ${version}`)) host.crash(id);
+        const entries = [`${site} ${version}`, `${site} ${version} ${service}`];
+        if (version === 'bad' || entries.some((one) => this.crashing.has(one))) host.crash(id);
         else if (version.startsWith('hangs')) host.stall(id);
       }
     }

@@ -4,6 +4,7 @@ import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { shortName } from '../../base/namespaces.ts';
 import { durationSchema } from './fields.ts';
 
 const restartSchema = z
@@ -87,6 +88,21 @@ export function startDependenciesOf(spec: {
   if (networkOf === undefined || dependsOn.some(({ service }) => service === networkOf))
     return dependsOn;
   return [...dependsOn, { service: networkOf, condition: 'started' }];
+}
+
+/**
+ * Whether the service is a migration: a one-off step whose completion one of `others` waits for.
+ * `others` are the specs of its application.
+ */
+export function isMigration(
+  { service, spec }: { readonly service: string; readonly spec: Pick<LifecycleSpec, 'restart'> },
+  others: readonly { readonly dependsOn?: readonly ServiceDependency[] | undefined }[],
+): boolean {
+  if (spec.restart.policy === 'always') return false;
+  const name = shortName(service);
+  return others.some(({ dependsOn }) =>
+    dependsOn?.some((one) => one.service === name && one.condition === 'completed'),
+  );
 }
 
 /**

@@ -16,6 +16,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
+import { haltsOnFailure } from '../../../services/applications/core/trials.ts';
 import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
 import {
@@ -24,7 +25,7 @@ import {
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
-import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
+import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { isInWaves } from '../../../services/waves/core/orders.ts';
@@ -178,7 +179,7 @@ function findFailedUpdate(
   const type = 'UpdateFailed';
   const { key, owner, parentVersion, rejected, versions } = service;
   // A site that rolls back by itself raises its own alert.
-  const needsOperator = isRollbackManual(service) || isInWaves(state, service);
+  const needsOperator = haltsOnFailure({ state }, service) || isInWaves(state, service);
   const halt = needsOperator ? storedHaltOf(state, service, state.instancesOf(key)) : '';
   const skipped = owner === 'user' ? explainSkippedSites(state, service) : '';
   // Such a service is often down too, and that alert comes first (alerts/one-per-outage).

@@ -13,7 +13,7 @@
  *    start merely because that run is abandoned and an earlier one has completed.
  */
 
-import { shortName } from '../../../core/base/namespaces.ts';
+import { isMigration } from '../../../core/model/spec/lifecycle.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -205,12 +205,8 @@ function isTakingOver(plan: ServicePlan, instance: InstanceRecord): boolean {
  */
 export function isAwaitedRun({ context, service, spec }: ServicePlan): boolean {
   if (spec.restart.policy === 'always') return false;
-  const name = shortName(service.service);
-  return siblingsOf(context.state, service).some((sibling) =>
-    currentSpecOf(sibling).dependsOn?.some(
-      (one) => one.service === name && one.condition === 'completed',
-    ),
-  );
+  const others = siblingsOf(context.state, service).map(currentSpecOf);
+  return isMigration({ service: service.service, spec }, others);
 }
 
 /**

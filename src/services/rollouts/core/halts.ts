@@ -1,7 +1,8 @@
 /**
  * A rollout halts when a version fails and the service does not roll back: `update.rollback` is
- * `manual`, or the version has already worked at other sites (ADR 0066). With waves, the failures
- * recorded here halt it only once a wave has too many of them (ADR 0109).
+ * `manual`, the release runs a migration, or the version has already worked at other sites
+ * (ADR 0066). With waves, the failures recorded here halt it only once a wave has too many of them
+ * (ADR 0109).
  *
  * Invariants:
  *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It
@@ -19,6 +20,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { haltsOnFailure } from '../../applications/core/trials.ts';
 import { isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import {
@@ -45,7 +47,7 @@ import {
 } from './failures.ts';
 import { isUpdatingCopies } from './site-progress.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
-import { currentVersion, isFallback, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
+import { currentVersion, isFallback, isOnTrial, versionOf } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
@@ -94,7 +96,7 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
   if (isSuspect(context, instance)) return explainCausedFaults(plan) ?? undefined;
   if (isJudgedByWaves(plan, instance))
     return (instance.child && plan.isUpdatable(instance) && failureOf(plan, instance)) || undefined;
-  if (!isRollbackManual(service) || !plan.isUpdatable(instance)) return undefined;
+  if (!haltsOnFailure(context, service) || !plan.isUpdatable(instance)) return undefined;
   if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) return undefined;
   return failureOf(plan, instance) ?? undefined;
 }
@@ -176,8 +178,7 @@ export function explainHalt(
   if (own && currentVersion(service)?.cause === 'failure') return describeRollback(own);
   if (isInWaves(context.state, service)) return storedHaltOf(context.state, service, all);
   const instances = all.filter((one) => mayHalt(context.state, one));
-  const isManual = isRollbackManual(service);
-  if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
+  if (isOnTrial(service) && !haltsOnFailure(context, service)) return ''; // it rolls back instead
   const spec = specs.get(generation);
   const lacksProgram = (one: InstanceRecord) =>
     one.generation !== generation && !!spec && !differsOnlyInRows(context.state.specOf(one), spec);

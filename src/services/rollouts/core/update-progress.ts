@@ -18,6 +18,11 @@ import { hasData } from '../../../data/core/reported-data.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
+import {
+  areSiblingsProven,
+  haltsOnFailure,
+  hasReleasedMigration,
+} from '../../applications/core/trials.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
@@ -40,7 +45,7 @@ import { keepsSlotOffline } from './offline-slots.ts';
 import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
-import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
+import { currentVersion, isOnTrial, lastWorking, versionOf } from './versions.ts';
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -54,7 +59,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const { key } = service;
   if (completeTrial(plan)) return false;
   const to = returnTarget(plan);
-  if (to === undefined || isRollbackManual(service)) return false;
+  if (to === undefined || haltsOnFailure(plan.context, service)) return false;
   const caused = explainFailedWaves(plan) ?? explainCausedFaults(plan);
   if (caused !== null) {
     decisions.push({ do: 'failVersion', service: key, generation, reason: caused, to });
@@ -185,7 +190,7 @@ export function refusePlacelessVersion(plan: ServicePlan): boolean {
   if (to === undefined) return false;
   const { generation, key } = service;
   const reason = 'no node matches its placement';
-  if (context.placesOf(spec).size === 0)
+  if (context.placesOf(spec).size === 0 && !hasReleasedMigration(context, service))
     decisions.push({ do: 'failVersion', service: key, generation, reason, to });
   return true;
 }
@@ -456,7 +461,9 @@ function slotsOf(plan: ServicePlan): number {
   if (plan.isCanaryWaiting) return 1 - present.length - offline.length - plan.created;
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
-    plan.isProven(one) && (!isRollbackManual(plan.service) || hasStayedReady(plan, one));
+    plan.isProven(one) &&
+    (!haltsOnFailure(plan.context, plan.service) ||
+      (hasStayedReady(plan, one) && areSiblingsProven(plan, one)));
   // A rollback has no deadline, and may free the very capacity that an additional instance lacks.
   const isRollback = versionOf(plan.service, plan.generation)?.sameAs !== undefined;
   const isSkipped = (one: InstanceRecord) => isRollback && !one.child && one.replaces === null;

@@ -15,6 +15,7 @@ import { lengthOfSelectors, REMAINING_WAVE } from '../../../core/model/rollouts/
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { hasReleasedMigration } from '../../applications/core/trials.ts';
 import { storedHaltOf } from '../../rollouts/core/halts.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
 import { DESELECTED } from './reasons.ts';
@@ -149,11 +150,18 @@ function findFailedWave({ rollout, sites, waves }: RolloutFacts): { reason: stri
   return undefined;
 }
 
-/** halts.ts stops sending the version, and this holds it at the sites that already have it. */
+/**
+ * halts.ts stops sending the version, and this holds it at the sites that already have it. A
+ * migration is also held at the sites that join later.
+ */
 function findPlainHalt({ rollout, sites, state }: RolloutFacts) {
   const reason = findStoredHalt(state, rollout);
+  if (!reason) return undefined;
+  // A region's halt lasts until all its sites are updated, so it must not be what holds them.
+  if (servicesOfRollout(state, rollout).some((one) => hasReleasedMigration({ state }, one)))
+    return sitesIn(sites, ['failed']).length > 0 ? { reason } : undefined;
   const waiting = sitesIn(sites, ['staging', 'staged', 'offline']);
-  return reason && (rollout.progress.halt || waiting.length > 0) ? { reason } : undefined;
+  return rollout.progress.halt || waiting.length > 0 ? { reason } : undefined;
 }
 
 export function findStoredHalt(state: OrchestratorState, rollout: RolloutRecord) {
