@@ -86,15 +86,19 @@ export class InstanceDependencies {
 
   /**
    * The wait for a required dependency that would keep a staged instance from starting. A broken
-   * one counts only if the switch would stop a predecessor that serves (ADR 0151).
+   * one counts only if the switch would stop a predecessor that serves (ADR 0151). The switch also
+   * waits for a predecessor that is still migrating, until that has used up its deadline.
    */
-  findBlocker(instance: InstanceOnNode): DependencyWait | null {
+  findBlocker(instance: InstanceOnNode, nowMs: number): DependencyWait | null {
     const absent = requiredBy(instance).find((one) => !this.#index.instancesOf(one, instance)[0]);
     if (absent) return describeWait(absent, ABSENT);
     const { activation, replaces = '' } = instance.assignment;
     // The predecessor may be what breaks the dependency, which only an operator can tell.
     if (activation === 'now' || instance.dependencyRule !== 'all') return null;
-    if (!this.#instances.get(replaces)?.isReady) return null;
+    const old = this.#instances.get(replaces);
+    if (old && isMigrating(old, nowMs))
+      return { reason: 'waiting for the previous migration to complete', isBlocked: false };
+    if (!old?.isReady) return null;
     this.#cachedBlockers ??= this.#findBlockers();
     return this.#cachedBlockers.get(instance) ?? null;
   }
@@ -197,6 +201,11 @@ export class InstanceDependencies {
 
 function isStaging({ assignment }: InstanceOnNode): boolean {
   return assignment.isStaging === true;
+}
+
+function isMigrating(instance: InstanceOnNode, nowMs: number): boolean {
+  const { assignment, isAwaited, isProcessRunning, startedAtMs } = instance;
+  return isAwaited && isProcessRunning && nowMs < startedAtMs + assignment.spec.update.deadline;
 }
 
 function awaitsFirstStart(instance: InstanceOnNode): boolean {

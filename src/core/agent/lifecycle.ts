@@ -117,7 +117,7 @@ export class InstanceLifecycle {
     }
     if (this.staging.holdsBack(instance)) {
       this.staging.beginWhenDue(instance, nowMs); // agent/staged-never-starts
-      this.staging.followBlocker(instance, this.#dependencies.findBlocker(instance), nowMs);
+      this.staging.followBlocker(instance, this.#dependencies.findBlocker(instance, nowMs), nowMs);
       return;
     }
     if (this.#followDiskVerdict(instance, nowMs)) return;

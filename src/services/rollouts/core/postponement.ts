@@ -8,6 +8,8 @@
  *  - postponement/no-lasting-mix: If a newer version interrupts a switch or a rollback and cannot
  *    begin its own switch within the deadline, the site restores the release that worked. It tries
  *    that once, and never with `update.rollback: manual`.
+ *  - postponement/fix-ends-outage: A released version does not wait for the verdict on a release or
+ *    a rollback that is down, unless a migration is running.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -26,8 +28,8 @@ import {
   type StateContext,
   someMember,
 } from '../../applications/core/members.ts';
-import { areSiblingsStaged } from '../../applications/core/switchover.ts';
-import { hasWorked } from '../../applications/core/trials.ts';
+import { areSiblingsStaged, isAwaitedRun } from '../../applications/core/switchover.ts';
+import { haltsOnFailure, hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
 import { SiteClock } from '../../maintenance/core/site-clock.ts';
@@ -145,7 +147,7 @@ function mayPostpone(
     const { cause, createdAtMs } = must(lastWorking(one), 'a working version');
     return cause === 'rollback' && createdAtMs >= failed.createdAtMs;
   };
-  return trial.length > 0 && !trial.some((one) => isRollbackManual(one) || hasTried(one));
+  return trial.length > 0 && !trial.some((one) => haltsOnFailure(context, one) || hasTried(one));
 }
 
 function isReplacingFirstVersion({ state }: StateContext, service: ServiceRecord): boolean {
@@ -165,13 +167,32 @@ function mayResume(plan: ServicePlan): boolean {
   const members = [plan, ...plan.siblings];
   if (members.every(isRestored)) return true;
   if (awaitsStaging(plan)) return false;
-  // Only an operator can tell a release that hangs from one that is still migrating its data.
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
+  if (!isHeld && members.some(isDown) && !members.some(mayBeMigrating)) return true;
+  // Only an operator can tell a migration that hangs from one that is still working.
   const isBlocking = (one: ServicePlan) =>
     awaitsVerdict(one) || awaitsTrialDownload(one) || !hasWorked(one.service);
   if (isUrgent(plan.service) && !isHeld && members.some(isBlocking)) return true;
   // A failure restarts the deadline only of the members that it rolls back.
   return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
+}
+
+/** Whether the member's programs have been started, and none is ready. */
+function isDown(plan: ServicePlan): boolean {
+  const active = plan.kept.filter((one) => !one.isStaging);
+  const hasStarted = (one: InstanceRecord) =>
+    plan.hasCurrentVersion(one) && isActiveOnNode(plan, one) && !!reportOf(plan, one)?.hasRun;
+  return active.some(hasStarted) && !active.some((one) => plan.isReady(one));
+}
+
+/** With `update.rollback: manual`, a program may migrate its data while it starts. */
+function mayBeMigrating(plan: ServicePlan): boolean {
+  if (isRollbackManual(plan.service) && awaitsVerdict(plan)) return true;
+  return isAwaitedRun(plan) && plan.kept.some((one) => reportOf(plan, one)?.state === 'STARTING');
+}
+
+function reportOf({ context }: ServicePlan, instance: InstanceRecord): InstanceReport | null {
+  return context.observations.reportOf(instance);
 }
 
 /** Whether the staging instances of the current switch or rollback are worth waiting for. */
