@@ -262,8 +262,10 @@ export class InstanceOnNode {
   }
 
   reportFinalExit({ exitCode, reason }: FinalExit, nowMs: number): void {
-    if (exitCode === 0) this.setState('COMPLETED', nowMs, { exitCode, endpoints: [] });
-    else this.setState('FAILED', nowMs, { exitCode, reason, endpoints: [] });
+    // A one-off step may never be reported as running, which is when others show their warning.
+    const said = [exitCode === 0 ? '' : reason, this.warning].filter(Boolean).join('; ');
+    const state = exitCode === 0 ? 'COMPLETED' : 'FAILED';
+    this.setState(state, nowMs, { exitCode, reason: said, endpoints: [] });
   }
 
   /**

@@ -40,7 +40,7 @@ export function readBackupOrder(members: readonly DataUser[]): BackupOrder {
     timeZone: all.find(({ schedule, timeZone }) => timeZone && !schedule)?.timeZone,
     keep: keep.length > 0 ? Math.max(...keep) : undefined,
     copyTo: copyTo.length > 0 ? [...new Set(copyTo.flat())] : undefined,
-    beforeUpdate: valuesOf('beforeUpdate').find(Boolean),
+    beforeUpdate: valuesOf('beforeUpdate').sort().at(-1),
     hostFolders: valuesOf('hostFolders').sort().at(-1),
     restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
     none: toList(listUnwanted(members).map(withoutLevel)),

@@ -33,7 +33,7 @@ const sharedSettingsSchema = z.strictObject({
   keep: z.optional(z.int().check(z.minimum(1), z.maximum(limits.keptSnapshots))),
   /** Where copies of the snapshots go. Defaults to `store`. */
   copyTo: z.optional(z.array(z.enum(COPY_DESTINATIONS)).check(maxItems(COPY_DESTINATIONS.length))),
-  /** Takes a local snapshot before a new version starts. */
+  /** Whether a local snapshot precedes each new version. By default, one precedes a migration. */
   beforeUpdate: z.optional(z.boolean()),
   /** With false, host folders are left out. With true, those on a file server are included. */
   hostFolders: z.optional(z.boolean()),

@@ -125,7 +125,11 @@ export function noteReport(
       message,
     });
   if (state === 'COMPLETED' && !isKnown)
-    context.addEvent({ level: 'info', subject, message: `completed on ${where}` });
+    context.addEvent({
+      level: reason === '' ? 'info' : 'warning',
+      subject,
+      message: `completed on ${where}${reason === '' ? '' : `: ${reason}`}`,
+    });
   if (state === 'REFUSED' || (state === 'FAILED' && !hasFailed))
     context.addEvent({ level: 'warning', subject, message: `${state} on ${where}: ${reason}` });
 }

@@ -2,6 +2,7 @@
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { BackupOrder } from '../../../core/model/messages/backup-orders.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { isMigration } from '../../../core/model/spec/lifecycle.ts';
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
 import { dataUserOf } from '../../../data/core/application-data.ts';
 import { isChosen, readBackupOrder } from '../../../data/core/backup-settings.ts';
@@ -55,14 +56,21 @@ export function policyOf(orders: readonly BackupOrder[]): BackupPolicy {
     keep: Math.max(...all.map(({ keep = DEFAULT_KEEP }) => keep)),
     copyTo: distinct(all.flatMap(({ copyTo }) => copyTo ?? 'store')),
     isDefault: !all.some(isChosen),
-    beforeUpdate: all.some(({ beforeUpdate }) => beforeUpdate),
+    beforeUpdate: all.find(({ beforeUpdate }) => beforeUpdate)?.beforeUpdate,
     hostFolders: all.find(({ hostFolders }) => hostFolders)?.hostFolders,
     restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
     none: distinct(all.flatMap(({ none = [] }) => none)),
     cache: distinct(all.flatMap(({ cache = [] }) => cache)),
     monthlyBudget: all.find(({ monthlyBudget }) => monthlyBudget)?.monthlyBudget,
     ...(all.every(({ hostFolders }) => hostFolders === false) && { hostFolders: false }),
+    ...(all.every(({ beforeUpdate }) => beforeUpdate === false) && { beforeUpdate: false }),
   };
+}
+
+/** The migrations that wait for their switch among the instances of an application. */
+export function listStagedMigrations(members: readonly Assignment[]): Assignment[] {
+  const specs = members.map(({ spec }) => spec);
+  return members.filter((one) => one.isStaging && !one.isRollback && isMigration(one, specs));
 }
 
 /**

@@ -7,7 +7,7 @@ import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
-import { orderOf } from '../core/policy.ts';
+import { listStagedMigrations, orderOf } from '../core/policy.ts';
 import { copiesOnNode } from './copies/agent.ts';
 import type { NodeBackups } from './node-backups.ts';
 
@@ -45,16 +45,18 @@ export const backupsOnNode: NodeFeature = {
         .then((one) => one.check())
         .catch((error: unknown) => logDefect(logger, error, 'checking backups'));
     };
-    const loadForUpdate = async (assignment: Assignment) =>
-      orderOf(assignment).beforeUpdate ? (await load()).findUpdateSnapshots(assignment) : null;
+    const mayNeedSnapshot = (assignment: Assignment) =>
+      orderOf(assignment).beforeUpdate ??
+      listStagedMigrations(agent?.core.assignments ?? []).length > 0;
     let isRunning = false;
     const hook: InstanceHook = {
       async stage(request, declared) {
-        await (await loadForUpdate(declared))?.stage(declared.id);
+        if (mayNeedSnapshot(declared))
+          await (await (await load()).loadUpdateSnapshots(declared)).stage(declared);
         return request;
       },
       async prepare(request) {
-        await (await loadForUpdate(request.assignment))?.prepare(request.assignment.id);
+        await (await backups)?.findUpdateSnapshots(request.assignment)?.prepare(request);
         return request;
       },
       async restore() {

@@ -105,10 +105,13 @@ export class NodeBackups {
     for (const { runner } of this.#applications.values()) runner.check(reported);
   }
 
-  /** Null unless the instance's application wants a snapshot before the instance starts. */
-  async findUpdateSnapshots(assignment: Assignment): Promise<UpdateSnapshots | null> {
-    const { application, updates } = await this.#load(applicationOfUser(dataUserOf(assignment)));
-    return application.policy.beforeUpdate && !assignment.isRollback ? updates : null;
+  async loadUpdateSnapshots(assignment: Assignment): Promise<UpdateSnapshots> {
+    return (await this.#load(applicationOfUser(dataUserOf(assignment)))).updates;
+  }
+
+  /** Undefined if the application has no snapshots, and none of its instances was staged. */
+  findUpdateSnapshots(assignment: Assignment): UpdateSnapshots | undefined {
+    return this.#applications.get(applicationOfUser(dataUserOf(assignment)))?.updates;
   }
 
   startJob(order: JobOrder): VolumeJob {

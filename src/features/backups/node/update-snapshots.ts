@@ -1,18 +1,25 @@
 /**
- * Carries out `backup.beforeUpdate`. The node takes a snapshot while it stages the new version, so
- * that a failure stops nothing. Just before the new version starts, it replaces that snapshot with
- * one that also has the latest changes.
+ * The snapshot before a migration or, with `backup.beforeUpdate`, before every update. The node takes
+ * one while it stages the new version, so that a failure stops nothing. Just before the new version
+ * starts, it replaces that snapshot with one that also has the latest changes.
+ *
+ *  - backups/default-never-fails-release: A snapshot that nobody has asked for neither fails a
+ *    release nor uses up its deadline. Without one, the migration reports a warning.
  */
 
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import type { StartRequest } from '../../../ports/runtime.ts';
+import { backupLimits } from '../core/limits.ts';
+import { listStagedMigrations } from '../core/policy.ts';
 import { addUndoPoint } from '../core/undo-points.ts';
 import { digestProgram, type LocalApplication } from './application.ts';
 import { toCodedError, UNWATCHED } from './job.ts';
-import { takeSnapshot } from './take-snapshot.ts';
+import { type SnapshotOrder, takeSnapshot } from './take-snapshot.ts';
 
 /** A snapshot from staging that is older than this is worth some downtime to replace. */
 const STALE_MS = 30 * 60_000;
@@ -23,6 +30,8 @@ export class UpdateSnapshots {
   readonly #application: LocalApplication;
   /** The members of an application stage and start at the same time, and share one snapshot. */
   readonly #queue = new SerialQueue();
+  /** For the migrations that start without a snapshot, by instance. */
+  #warnings: ReadonlyMap<string, string> = new Map();
 
   constructor(application: LocalApplication) {
     this.#application = application;
@@ -36,17 +45,25 @@ export class UpdateSnapshots {
     return { beforeUpdate: { application: splitLevel(name).name, undo } };
   }
 
-  /** Rejects with a CodedError, which fails the update. */
-  stage(instance: string): Promise<void> {
+  /** With `backup.beforeUpdate`, rejects with a CodedError, which fails the update. */
+  stage({ id: instance, isRollback }: Assignment): Promise<void> {
     return this.#queue.run(async () => {
-      const { snapshots } = this.#application;
-      if (snapshots.index.update?.instances.includes(instance)) return;
-      const programs = this.#application.members
+      const { members, policy, snapshots } = this.#application;
+      if (isRollback || snapshots.index.update?.instances.includes(instance)) return;
+      const programs = members
         .filter(({ id, isStaging }) => !isStaging && id !== instance)
         .map(digestProgram);
+      // A restart migrates no data, and may be what frees a full disk.
+      const isNew = (one: Assignment) => !programs.includes(digestProgram(one));
+      const migrations = listStagedMigrations(members).filter(isNew);
+      if (!(policy.beforeUpdate ?? migrations.some(({ id }) => !this.#warnings.has(id)))) return;
       try {
         const snapshot = await this.#take();
-        if (snapshot === undefined) return;
+        if (snapshot === undefined) {
+          if (await this.#application.findData(true))
+            this.#warn(migrations, 'its data is excluded from backups');
+          return;
+        }
         const staging = this.#application.members.flatMap(({ id, isStaging }) =>
           isStaging ? id : [],
         );
@@ -55,22 +72,28 @@ export class UpdateSnapshots {
         });
         void this.#application.components.agent.volumes.refresh();
       } catch (error) {
-        // A restart migrates no data, and may be what frees a full disk.
+        const { code, details, message } = toCodedError(error);
+        if (!policy.beforeUpdate) return this.#warn(migrations, message);
         const starting = this.#application.members.filter(
           ({ id, isStaging }) => isStaging || id === instance,
         );
-        if (programs.length > 0 && starting.every((one) => programs.includes(digestProgram(one))))
-          return;
-        const { code, details, message } = toCodedError(error);
+        if (programs.length > 0 && !starting.some(isNew)) return;
         const what = `${withoutTitle(code, message)} (in the snapshot for backup.beforeUpdate)`;
         throw new CodedError(code, what.trimStart(), details, error);
       }
     });
   }
 
+  #warn(migrations: readonly Assignment[], cause: string): void {
+    const warning = `no snapshot was taken before this migration: ${cause}`;
+    this.#warnings = new Map(migrations.map(({ id }) => [id, warning]));
+  }
+
   /** Never rejects, because the old version has already stopped. */
-  async prepare(instance: string): Promise<void> {
+  async prepare({ assignment: { id: instance }, onWarning }: StartRequest): Promise<void> {
     const { components, name, snapshots } = this.#application;
+    const warning = this.#warnings.get(instance);
+    if (warning) onWarning?.(warning);
     if (!snapshots.index.update?.instances.includes(instance)) return;
     await this.#queue
       .run(async () => {
@@ -107,11 +130,30 @@ export class UpdateSnapshots {
 
   #take(): Promise<string | undefined> {
     const application = this.#application;
-    return application.runExclusively(async () => {
-      const folders = await application.findData();
-      if (folders === null) return undefined;
-      const order = { folders, progress: UNWATCHED, trigger: 'before-update' } as const;
-      return (await takeSnapshot(application, order)).id;
+    const { components, members, policy } = application;
+    const take = (bounds?: Pick<SnapshotOrder, 'freezeMs' | 'signal'>) =>
+      application.runExclusively(async () => {
+        bounds?.signal?.throwIfAborted();
+        const folders = await application.findData();
+        if (folders === null) return undefined;
+        const order = { folders, progress: UNWATCHED, trigger: 'before-update' } as const;
+        return (await takeSnapshot(application, { ...order, ...bounds })).id;
+      });
+    if (policy.beforeUpdate) return take();
+    // backups/default-never-fails-release
+    const limitMs = Math.min(...members.map(({ spec }) => spec.update.deadline)) / 2;
+    const aborter = new AbortController();
+    const signal = AbortSignal.any([aborter.signal, components.signal]);
+    return new Promise((resolve, reject) => {
+      const cancelTimer = components.clock.startTimer(limitMs, () => {
+        aborter.abort(
+          new CodedError('volume_failed', 'it needs more than half of update.deadline'),
+        );
+        reject(signal.reason);
+      });
+      take({ freezeMs: backupLimits.defaultFreezeMs, signal })
+        .then(resolve, reject)
+        .finally(cancelTimer);
     });
   }
 }
