@@ -2,60 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
-import type { ClientRequest } from '../../src/core/model/requests.ts';
-import { SHOP, WaveFleet } from '../sim/wave-fleet.ts';
+import { CHECKED, DEADLINE_SECONDS, openShop, WAVES } from '../sim/migrating-shop.ts';
+import { SHOP } from '../sim/wave-fleet.ts';
 
-const DEADLINE_SECONDS = 20;
 const RESTART_SHOP = { type: 'restartApplication', name: 'shop' } as const;
+const ROLL_BACK = { type: 'rollbackApplication', name: 'shop' } as const;
 const RESTART_TILL = { type: 'restartService', name: 'shop-till' } as const;
-
-async function openShop(sites: string, common: object, policy: string) {
-  const fleet = await WaveFleet.start(sites.split(' '), common, true);
-  const dependsOn = [{ service: 'shop-db' }, { service: 'shop-migrate', condition: 'completed' }];
-  fleet.own = {
-    migrate: { restart: { policy } },
-    till: { dependsOn, ports: [{ name: 'http', hostPort: 8080 }] },
-  };
-  const programsOf = (service: string) =>
-    fleet.world.nodes.flatMap(({ host }) =>
-      [...host.instances.values()]
-        .filter(
-          ({ assignment, id }) => assignment.service === service && host.running().includes(id),
-        )
-        .map(({ assignment, id }) => ({ host, id, version: assignment.spec.env.VERSION })),
-    );
-  const shop = {
-    fleet,
-    schemas: new Map(fleet.world.nodes.map(({ host }) => [host, 1])),
-    get schema() {
-      return Math.max(...shop.schemas.values());
-    },
-    tills: () => programsOf('shop-till').map(({ version }) => version),
-    async run(seconds = 15) {
-      for (let step = 0; step < 2 * seconds; step++) {
-        await fleet.run(0.5);
-        for (const { host, id, version } of programsOf('shop-migrate')) {
-          const schema = shop.schemas.get(host) ?? 1;
-          host.exit(id, Number(version) < schema ? 1 : 0);
-          shop.schemas.set(host, Math.max(schema, Number(version)));
-        }
-      }
-    },
-    async release(migrate: string, till: string, seconds?: number) {
-      await fleet.release({ db: '1', migrate, till }, 0, ['db', 'migrate', 'till']);
-      await shop.run(seconds);
-    },
-    async send(request: ClientRequest) {
-      await fleet.send(request, 0);
-      await shop.run();
-    },
-  };
-  await shop.release('1', '1');
-  return shop;
-}
-
-const CHECKED = { health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } } };
-const WAVES = { rollout: { waves: [{ name: 'first', share: '50%' }] } };
 
 describe.each([
   ['root', {}, 'never'],
@@ -67,7 +19,7 @@ describe.each([
     const shop = await openShop(site, common, policy);
     await shop.release('2', 'bad', 25);
     expect([shop.tills(), shop.schema]).toEqual([['1'], 2]);
-    if (common === WAVES) await shop.fleet.steer('abort', 5);
+    if (site !== 'root') await shop.fleet.steer('abort', 5);
     return shop;
   }
 
@@ -236,9 +188,11 @@ test('a stop does not let the till switch before its migration has downloaded', 
 
 describe.each(['b', 'north/b'])('a new box at %s, whose data has the newer schema', (site) => {
   async function joinAfter(till: string) {
-    const shop = await openShop(site.replace(/b$/, 'a'), {}, 'never');
+    const first = site.replace(/b$/, 'a');
+    const shop = await openShop(first, {}, 'never');
     await shop.release('2', till, 25);
-    await shop.fleet.join(site);
+    if (till === 'bad') await shop.send(ROLL_BACK);
+    await shop.restoreOnNewBox(site, first);
     shop.schemas.set(must(shop.fleet.world.nodes[1], 'the new box').host, 3);
     await shop.run();
     return shop;
@@ -274,8 +228,7 @@ describe.each(['a', 'north/a'])('a replacement box at %s with the newer schema',
       const { version } = fleet.application;
       await shop.release('2', cause === 'halt' ? 'bad' : '2', 25);
       if (cause === 'pin') await shop.send({ type: 'pinSite', ...SHOP, site, version });
-      await fleet.replace(site);
-      shop.schemas.set(must(fleet.world.nodes.at(-1), 'the new box').host, 2);
+      await shop.restoreOnNewBox(site);
       await shop.run(2 * DEADLINE_SECONDS);
       expect(shop.tills()).toEqual(['1']);
       await shop.release('3', '3', 0);
@@ -301,8 +254,7 @@ test('after a rollback, the till survives more restarts at its site than the his
 test("a replacement box's till survives a release that keeps the earlier migration", async () => {
   const shop = await openShop('a', WAVES, 'never');
   await shop.release('2', 'bad', 25);
-  await shop.fleet.replace('a');
-  shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 2);
+  await shop.restoreOnNewBox('a');
   await shop.run(2 * DEADLINE_SECONDS);
   await shop.release('1', '3', 2 * DEADLINE_SECONDS);
   await shop.send({ type: 'stopApplication', name: 'shop' });
@@ -320,8 +272,7 @@ describe('after an aborted release', () => {
       await fleet.declare('b', { values: { KEY: `${change}` } });
       await shop.run(2 * DEADLINE_SECONDS);
     }
-    await fleet.replace('a');
-    shop.schemas.set(must(fleet.world.nodes.at(-1), 'the new box').host, 2);
+    await shop.restoreOnNewBox('a');
     await shop.run(2 * DEADLINE_SECONDS);
     expect(shop.tills()).toEqual(['1', '1']);
     return shop;
@@ -376,13 +327,13 @@ test.each([
   async (next, times) => {
     const shop = await openShop('a', {}, 'never');
     await shop.release('2', 'bad', 25);
+    await shop.send(ROLL_BACK);
     for (let time = 0; time < times; time++) {
       if (next === 'restart') await shop.send(RESTART_SHOP);
       else await shop.release('1', '3');
       await shop.run(DEADLINE_SECONDS);
     }
-    await shop.fleet.replace('a');
-    shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 2);
+    await shop.restoreOnNewBox('a');
     await shop.run(2 * DEADLINE_SECONDS);
     expect(shop.tills()).toEqual([next === 'restart' ? '1' : '3']);
   },

@@ -49,6 +49,7 @@
  */
 
 import type { VolumeHold } from '../../data/core/holds.ts';
+import type { MigratedData } from '../../data/core/migrated-data.ts';
 import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
@@ -148,6 +149,10 @@ export class Agent {
     return this.#locks;
   }
 
+  get migrated(): Pick<MigratedData, 'releasesOf'> {
+    return this.#desired.migrated;
+  }
+
   get rebootPhase(): RebootPhase {
     return this.#lifecycle.rebootPhase;
   }
@@ -221,6 +226,8 @@ export class Agent {
     this.#handle(input, nowMs);
     this.#locks.expire();
     this.#lifecycle.advanceAll(nowMs);
+    const mayOutdate = input.type === 'assignmentsSaved' || input.type === 'volumesChanged';
+    this.#desired.saveMigrated(this.#parent.volumes, mayOutdate);
     this.#locks.publish();
     if (this.#address !== null)
       for (const instance of this.#instances.values()) instance.followAddress(this.#address);
@@ -273,6 +280,9 @@ export class Agent {
       case 'volumesChanged':
         this.#parent.volumes = input.reports;
         for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
+        return;
+      case 'dataReplaced':
+        this.#desired.migrated.replace(input.application, input.releases);
         return;
       case 'holdsChanged':
         this.#lifecycle.holds = input.holds;

@@ -11,6 +11,7 @@ import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
 import type { LabelChanges } from '../model/labels.ts';
+import type { DataRelease } from '../model/messages/data-releases.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import type { InstanceMoves } from '../model/messages/handover.ts';
 import type { MigrationOrder, MigrationReport } from '../model/messages/live-migration.ts';
@@ -157,6 +158,12 @@ export type AgentInput =
   | ({ readonly type: 'lockRequested' } & LockRequest)
   | { readonly type: 'rebootChanged'; readonly phase: RebootPhase }
   | { readonly type: 'holdsChanged'; readonly holds: readonly VolumeHold[] }
+  /** A restore or an import replaces the data. `releases` is what its snapshot has recorded. */
+  | {
+      readonly type: 'dataReplaced';
+      readonly application: string;
+      readonly releases: readonly DataRelease[];
+    }
   /** All volumes that the node has or is missing. */
   | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
   /**

@@ -239,10 +239,10 @@ function findObstacle({ condition }: ServiceDependency, instance: InstanceOnNode
   const pending: Obstacle = { kind: 'pending', text: PENDING[condition] };
   if (assignment.stop) return { kind: 'ended', text: ', which is stopped' };
   if (instance.isOutdated || instance.isBusy) return pending;
-  // A rolled-back migration has completed before, and may now reject the newer schema.
+  // A rolled-back migration has completed before. It runs again if the data has no record of that,
+  // and may then reject the newer schema.
   const hasEnded = finalExit !== null || instance.attempts >= assignment.spec.update.maxFailures;
-  const isRolledBack = assignment.isRollback ?? assignment.isFallback;
-  if (condition === 'completed' && isRolledBack && hasEnded) return null;
+  if (condition === 'completed' && assignment.isRollback && hasEnded) return null;
   if (finalExit?.exitCode === 0) return null;
   if (condition === 'started') return health || finalExit ? null : pending;
   if (finalExit) return { kind: 'ended', text: `, which has failed: ${finalExit.reason}` };

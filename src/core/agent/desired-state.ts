@@ -8,10 +8,12 @@
  * agent/durable-refusal (a refusal is saved before it is reported).
  */
 
+import { MigratedData } from '../../data/core/migrated-data.ts';
 import { must } from '../base/assert.ts';
 import type { ClockHistory } from '../base/clock-history.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { Assignment, SentAssignment } from '../model/messages/messages.ts';
+import type { VolumeReport } from '../model/messages/volume-ids.ts';
 import { isSameProcess } from '../model/spec/spec-change.ts';
 import { nameOfVariant } from '../model/spec/variant-schema.ts';
 import { plainSpecOf } from '../model/spec/variants.ts';
@@ -26,6 +28,8 @@ import { Withdrawal } from './withdrawal.ts';
 type NodeUpdate = DesiredUpdate<Assignment>;
 
 export class DesiredState {
+  /** Saved together with the assignments. */
+  readonly migrated = new MigratedData();
   readonly #instances: Map<string, InstanceOnNode>;
   readonly #resources: NodeResources;
   readonly #emit: EmitEffect;
@@ -69,6 +73,7 @@ export class DesiredState {
   restore(saved: StoredAssignments): void {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
+    this.migrated.restore(saved.migrated);
     // These assignments were accepted before the restart, except possibly the latest. Check only
     // capacity, because a runtime or a device may become available later.
     // An instance that waits for its victims comes last, because it reserves more than is free.
@@ -119,6 +124,18 @@ export class DesiredState {
   saveFinalExit(instance: InstanceOnNode, exit: FinalExit | null): void {
     instance.finalExit = exit;
     this.#save();
+  }
+
+  /** Updates and saves `migrated`. `mayBeOutdated`: the assignments or the volumes have changed. */
+  saveMigrated(volumes: readonly VolumeReport[] | undefined, mayBeOutdated: boolean): void {
+    const hasChanged = this.migrated.takeChange();
+    if ((hasChanged || mayBeOutdated) && this.migrated.stored) {
+      const wanted = [...this.#instances.values()].flatMap((one) =>
+        one.isWanted ? one.assignment : [],
+      );
+      this.migrated.follow(wanted, volumes);
+    }
+    if (this.migrated.takeChange() || hasChanged) this.#save();
   }
 
   /**
@@ -254,6 +271,7 @@ export class DesiredState {
       }),
       unused: unused.length > 0 ? unused : undefined,
       finished: finished.length > 0 ? finished : undefined,
+      migrated: this.migrated.stored,
     };
   }
 }

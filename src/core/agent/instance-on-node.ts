@@ -100,6 +100,8 @@ export class InstanceOnNode {
   wasStaged = false;
   /** Whether another instance waits for this one to complete. It is not ready before that. */
   isAwaited = false;
+  /** What `MigratedData` knows about this run of a migration. */
+  notedRun: 'started' | 'completed' | null = null;
   /** For each dependency with `restart`: the instances that the running program started with. */
   readonly knownDependencies = new Map<string, readonly string[]>();
   readonly #clock: ClockHistory;

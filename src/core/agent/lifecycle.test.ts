@@ -398,3 +398,86 @@ test('a reboot stops dependents first, and reboot/always-resumes repeats no comp
   start('db-1');
   expect(node.starts.slice(3)).toEqual(['db-1', 'web-1']);
 });
+
+describe('volumes/no-earlier-migration', () => {
+  const VOLUME = { name: 'migrate/data', id: '0123456789abcdef', state: 'present' } as const;
+  const member = (id: string, spec: object, release?: number): Assignment => {
+    const plain = instance(id, spec);
+    const application = { name: 'shop' };
+    return { ...plain, spec: { ...plain.spec, application }, ...(release && { release }) };
+  };
+  const step = (id: string, release: number, spec: object) =>
+    member(id, { ...NEVER, volumes: [{ name: 'data', path: '/data' }], ...spec }, release);
+
+  /** Replaces the migration, and returns whether it has run. */
+  function run(node: LifecycleNode, next: Assignment, exitCode = 0): boolean {
+    const old = [...node.core.reports.keys()].filter((id) => id.startsWith('migrate'));
+    node.want([next], old);
+    for (const id of old) node.step({ type: 'instanceRemoved', id });
+    if (!node.starts.includes(next.id)) return false;
+    node.started(next.id);
+    node.exit(next.id, exitCode);
+    return true;
+  }
+
+  /** The release 1 has completed, and the release 2 has failed halfway. */
+  function migrate(second: object = { image: 'two' }): LifecycleNode {
+    const node = LifecycleNode.with(member('app-1', needs('migrate', 'completed')));
+    node.step({ type: 'volumesChanged', reports: [VOLUME] });
+    expect(run(node, step('migrate-1', 1, {}))).toBe(true);
+    expect(run(node, step('migrate-2', 2, second), 1)).toBe(true);
+    return node;
+  }
+
+  test.each([
+    ['a rollback', { image: 'two' }, step('migrate-3', 1, {})],
+    ['a rollback with new values', { image: 'two' }, step('migrate-3', 1, { env: { A: 'b' } })],
+    ['a rollback of a variable', { env: { TO: '2' } }, step('migrate-3', 1, {})],
+    ['a release that reverts it', { image: 'two' }, step('migrate-3', 3, {})],
+  ])('the earlier program counts as completed after %s and a reboot', (_, second, earlier) => {
+    const node = migrate(second).rebooted();
+    node.connect();
+    node.want([member('app-1', needs('migrate', 'completed'))]);
+    expect(run(node, earlier)).toBe(false);
+    expect(node.report(earlier.id)).toMatchObject({
+      state: 'COMPLETED',
+      reason: 'skipped, because release 2 has migrated the data',
+    });
+    expect(node.rebooted().report(earlier.id).state).toBe('COMPLETED');
+  });
+
+  test('the newest migration runs again, and so does a new one with a reused number', () => {
+    const node = migrate();
+    expect(run(node, step('migrate-3', 2, { image: 'two' }))).toBe(true);
+    expect(run(node, step('migrate-4', 1, { image: 'three' }))).toBe(true);
+  });
+
+  test('the earlier program runs on older data, and not on a later snapshot', () => {
+    const node = migrate();
+    const later = node.core.migrated.releasesOf('shop');
+    node.step({ type: 'dataReplaced', application: 'shop', releases: [] });
+    expect(run(node, step('migrate-3', 1, {}))).toBe(true);
+    node.step({ type: 'dataReplaced', application: 'shop', releases: later });
+    expect(run(node, step('migrate-4', 1, {}))).toBe(false);
+  });
+
+  test('the earlier program runs on a new volume', () => {
+    const node = migrate();
+    node.step({ type: 'volumesChanged', reports: [{ ...VOLUME, id: 'fedcba9876543210' }] });
+    expect(run(node, step('migrate-3', 1, {}))).toBe(true);
+  });
+
+  test('the record ends with its application', () => {
+    const node = migrate();
+    node.want([], ['app-1', 'migrate-2']);
+    expect([node.core.migrated.releasesOf('shop'), node.saved?.migrated]).toEqual([[], undefined]);
+  });
+
+  test('a program that the record has dropped runs again', () => {
+    const node = migrate();
+    for (let at = 3; at < 3 + limits.completedMigrations; at++)
+      run(node, step(`migrate-${at}`, at, { image: `x${at}` }));
+    expect(run(node, step('migrate-98', 3, { image: 'x3' }))).toBe(false);
+    expect(run(node, step('migrate-99', 1, {}))).toBe(true);
+  });
+});

@@ -41,6 +41,7 @@ import { InstanceDependencies } from './dependencies.ts';
 import type { DesiredState } from './desired-state.ts';
 import { HealthChecks } from './health.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
+import { noteMigration, skipMigration } from './one-off-steps.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, isRestarted, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
@@ -91,7 +92,10 @@ export class InstanceLifecycle {
   /** Chooses the next effect for each instance. No other code makes this choice. */
   advanceAll(nowMs: number): void {
     this.#dependencies.beginStep();
-    for (const instance of [...this.#instances.values()]) this.#advance(instance, nowMs);
+    for (const instance of [...this.#instances.values()]) {
+      this.#advance(instance, nowMs);
+      noteMigration(instance, this.#dependencies, this.#components.desired);
+    }
   }
 
   #advance(instance: InstanceOnNode, nowMs: number): void {
@@ -143,7 +147,8 @@ export class InstanceLifecycle {
       (instance.state === 'FAILED' && !instance.isPaused(nowMs));
     if (this.#crashedStarts.mustWait(instance, nowMs) || !isStartDue) return;
     if (this.#areVolumesInUse(instance) || this.#areAddressesInUse(instance)) return;
-    if (!this.#dependencies.holdsBack(instance, nowMs)) this.#start(instance, nowMs);
+    if (this.#dependencies.holdsBack(instance, nowMs)) return;
+    if (!skipMigration(instance, this.#components.desired, nowMs)) this.#start(instance, nowMs);
   }
 
   /** Whether the instance does not run again. A changed restart policy can start it after all. */

@@ -1,9 +1,11 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
+import type { MigratedApplication } from '../../data/core/migrated-data.ts';
 import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
+import { dataReleasesSchema } from '../model/messages/data-releases.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
 import { closeLockSchema } from '../model/messages/update-locks.ts';
@@ -29,6 +31,7 @@ export interface StoredAssignments {
   readonly unused?: readonly string[] | undefined;
   /** Which of `assignments` do not run again (agent/final-exit-lasts). */
   readonly finished?: readonly (FinalExit & { readonly id: string })[] | undefined;
+  readonly migrated?: readonly MigratedApplication[] | undefined;
 }
 
 export interface RefusedAssignment {
@@ -56,7 +59,7 @@ const storedAssignmentsList = z.array(
     isStaging: z.optional(z.literal(true)),
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
-    isFallback: z.optional(z.literal(true)),
+    release: z.optional(z.int()),
     knownVolumes: z.optional(knownVolumesSchema),
     backup: z.optional(backupOrdersSchema),
     closeLock: z.optional(closeLockSchema),
@@ -80,6 +83,15 @@ const storedAssignmentsSchema = z.object({
       }),
     ),
   ),
+  migrated: z.optional(
+    z.array(
+      z.object({
+        application: z.string(),
+        releases: dataReleasesSchema,
+        volumes: z.array(z.string()),
+      }),
+    ),
+  ),
 });
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
@@ -88,12 +100,12 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     closeLock,
     displaces,
     id,
-    isFallback,
     isRollback,
     activation,
     isStaging,
     knownVolumes,
     migration,
+    release,
     replaces,
     service,
     spec,
@@ -108,7 +120,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     isStaging,
     displaces,
     isRollback,
-    isFallback,
+    release,
     closeLock,
     knownVolumes,
     backup,

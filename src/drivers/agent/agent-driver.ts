@@ -113,6 +113,7 @@ export class AgentDriver {
   #lacksDockerRules = false;
   readonly setRebootPhase = (phase: RebootPhase) => this.#handle({ type: 'rebootChanged', phase });
   readonly requestLock = (lock: LockRequest) => this.#handle({ type: 'lockRequested', ...lock });
+  readonly noteData = (input: AgentInput & { type: 'dataReplaced' }) => this.#handle(input);
   parentConnected = false;
   parentProblem = '';
 

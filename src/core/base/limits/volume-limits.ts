@@ -45,6 +45,10 @@ export const volumeLimits = {
   dataPathLength: 256,
   /** Other names that data is remembered under. Protects the size of snapshots. */
   dataAliases: 4,
+  /** Migrations of one application that its data remembers. Protects the record of a snapshot. */
+  dataReleases: 16,
+  /** Completed programs of a migration that its data remembers. Protects the same record. */
+  completedMigrations: 32,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /**

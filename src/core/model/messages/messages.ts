@@ -254,16 +254,8 @@ export const assignmentSchema = z.strictObject({
   manualVersion: z.optional(version),
   /** For a cluster: no version of the application has changed the member since this version. */
   sameReleaseSince: z.optional(version),
-  /**
-   * This version is the automatic rollback of a failed one. A node gets the flag instead of
-   * `mayHaveNewerData`, at a site that has no working version, such as a replacement box.
-   */
+  /** For a cluster: this version is the automatic rollback of a failed one. */
   isFallback: z.optional(z.literal(true)),
-  /**
-   * For a cluster: another program has been released since this one, which may be a migration. A
-   * replacement box may therefore restore data that this program rejects (ADR 0151).
-   */
-  mayHaveNewerData: z.optional(z.literal(true)),
   /** For a cluster: the version of the service. */
   version: z.optional(version),
   /**

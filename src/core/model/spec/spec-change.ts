@@ -114,6 +114,15 @@ export function programOf({
   };
 }
 
+/** A text to hash. It leaves out the secrets, which may have been rotated before a rollback. */
+export function describeProgram(service: string, spec: ServiceSpec): string {
+  const sortKeys = (_key: string, value: unknown) =>
+    typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value;
+  return JSON.stringify([service, programOf({ ...spec, sealed: undefined })], sortKeys);
+}
+
 /**
  * Returns the placement constraints of a spec. The policy is left out, because it only ranks the
  * eligible nodes for new instances.

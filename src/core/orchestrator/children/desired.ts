@@ -14,11 +14,9 @@ import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { parentVersionOf } from '../../../services/rollouts/core/site-versions.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import {
-  hasLaterProgram,
   isFallback,
   isRollback,
   replacedInstances,
-  specOf,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
 import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
@@ -31,7 +29,6 @@ import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, SentAssignment } from '../../model/messages/messages.ts';
 import { isUndone } from '../../model/rollouts/orders.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { isSameProgram } from '../../model/spec/spec-change.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
 import {
@@ -78,7 +75,6 @@ export function assignmentFor(
     ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
-    ...(!isCluster && mayFindNewerData(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(backup && { backup }),
     ...(stop && { stop }),
@@ -91,22 +87,6 @@ export function assignmentFor(
 /** A site has no use for the waves, whose selectors describe other sites. */
 function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
-}
-
-/** Whether the site began with this program, and its restored data may be from a later one. */
-function mayFindNewerData(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  instance: InstanceRecord,
-): boolean {
-  const { versions = [] } = service;
-  const firstWorking = versions.find(({ outcome }) => outcome === 'worked');
-  return versions.some(
-    (one) =>
-      one.mayHaveNewerData &&
-      one.generation <= (firstWorking?.generation ?? one.generation) &&
-      isSameProgram(specOf(service, one), state.specOf(instance)),
-  );
 }
 
 /**
@@ -145,8 +125,6 @@ function fieldsForCluster(
   const { orders, share = 1 } = instance;
   const activation = activationIn(orders);
   const version = sentGenerationOf(instance);
-  // A change that does not affect the site is not sent, so the history can outgrow its version.
-  const program = service.specs.has(version) ? version : instance.generation;
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { application, sameReleaseSince = version } = service;
   const { addition, target } = placementHintsOf(state, instance);
@@ -160,7 +138,6 @@ function fieldsForCluster(
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),
-    ...(hasLaterProgram(service, program) && { mayHaveNewerData: true as const }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),
     ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),

@@ -47,8 +47,6 @@ export interface VersionRecord {
   parentVersion?: number | undefined;
   /** For a service of the parent: the parent has returned to this version after a failure. */
   isParentFallback?: true | undefined;
-  /** Set by the parent, or when the history drops the later program. See `Assignment`. */
-  mayHaveNewerData?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
 }

@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { FULL_NAME_SOURCE } from '../../../core/base/namespaces.ts';
+import { dataReleasesSchema } from '../../../core/model/messages/data-releases.ts';
 import { pathSchema } from '../../../core/model/spec/paths.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 import { VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
@@ -38,6 +39,8 @@ export const snapshotSchema = z.strictObject({
   ...folderFields,
   /** The mount points inside the host folders. The snapshot has none of the files on them. */
   omittedMounts: z.optional(folderFields.hostFolders),
+  /** The newest release that had migrated the data, for each migration. */
+  releases: z.optional(dataReleasesSchema),
   node: nameSchema,
   createdAtMs: amount,
   /** `createdAtMs`, or more if needed to follow earlier snapshots, even of a former box. */

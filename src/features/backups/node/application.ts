@@ -16,7 +16,7 @@ import type { BackupOrder } from '../../../core/model/messages/backup-orders.ts'
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { isExpected, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
-import { programOf } from '../../../core/model/spec/spec-change.ts';
+import { describeProgram } from '../../../core/model/spec/spec-change.ts';
 import { fullVolumeName, HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import {
   applicationOfUser,
@@ -237,12 +237,6 @@ export function listDataNames(members: readonly Assignment[]): string[] {
   return [...foldersOfApplication(members.map(dataUserOf)).volumes, ...members.map(hostVolumeOf)];
 }
 
-/** Leaves out the secrets, which may have been rotated before a rollback. */
 export function digestProgram({ service, spec }: Assignment): string {
-  const sortKeys = (_key: string, value: unknown) =>
-    typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value;
-  const text = JSON.stringify([service, programOf({ ...spec, sealed: undefined })], sortKeys);
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+  return createHash('sha256').update(describeProgram(service, spec)).digest('hex').slice(0, 16);
 }

@@ -103,7 +103,12 @@ export async function restoreSnapshot(
     await warnOfOmissions(application, layout, snapshot, { ...folders, ...host }, progress);
     const foreign = await findSavedFolders(await findForeign(), snapshot, draft);
     const omittedFolders = [...host.omitted, ...foreign.omitted];
-    const plan = { ...folders, omittedFolders, hostVolumes: layout.hostVolumes };
+    const plan = {
+      ...folders,
+      omittedFolders,
+      hostVolumes: layout.hostVolumes,
+      releases: snapshot.releases,
+    };
     await replaceData(application, plan, action.discardsCurrent === true, progress, async () => {
       // Another application may have been started or restored in the meantime.
       await check();
@@ -282,7 +287,10 @@ export async function verifySnapshot(
 /** Stops the application, and replaces the folders with their drafts, unless `confirm` rejects. */
 export function replaceData(
   application: LocalApplication,
-  folders: Omit<VolumeReplacement, 'application'>,
+  {
+    releases = [],
+    ...folders
+  }: Omit<VolumeReplacement, 'application'> & Pick<VolumeSnapshot, 'releases'>,
   discardsCurrent: boolean,
   progress: JobProgress,
   confirm?: () => Promise<void>,
@@ -302,8 +310,11 @@ export function replaceData(
       await save?.();
       isSaving = false;
       progress.step('replacing the data');
+      // If tendril exits in between, the data has no record, and no migration is skipped.
+      agent.noteData({ type: 'dataReplaced', application: name, releases: [] });
       await agent.volumes.files.replace(plan);
       await agent.volumes.refresh();
+      agent.noteData({ type: 'dataReplaced', application: name, releases });
     });
   };
   return application.runExclusively(async () => {

@@ -12,6 +12,7 @@ import { whileFrozen } from '../../../adapters/native/linux/freeze.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { DataRelease } from '../../../core/model/messages/data-releases.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { isWithin } from '../../../core/model/spec/host-folders.ts';
 import type { DataFolders } from '../../../data/core/application-data.ts';
@@ -199,6 +200,8 @@ class SnapshotWriter {
   /** The result of the latest pass, or else the previous snapshot. */
   #latest: string | undefined;
   #passStartMs: number | undefined;
+  /** As of the start of the latest pass, so the files have every migration that it calls complete. */
+  #releases: readonly DataRelease[] = [];
 
   constructor(application: LocalApplication, repository: ResticRepository, init: WriterInit) {
     this.#application = application;
@@ -211,6 +214,7 @@ class SnapshotWriter {
     const { components, node: host } = this.#application;
     const { clock } = components;
     const { mounts } = this.#init;
+    this.#releases = components.agent.core.migrated.releasesOf(this.#application.name);
     const signal = limit ? AbortSignal.any([limit, this.#init.signal]) : this.#init.signal;
     if (this.#passStartMs !== undefined) await this.#runOnData(MARK_RACY, signal);
     if (isLive) {
@@ -238,6 +242,7 @@ class SnapshotWriter {
       volumes: folders.volumes,
       hostFolders: folders.hostFolders,
       ...(omittedMounts.length > 0 && { omittedMounts }),
+      ...(this.#releases.length > 0 && { releases: this.#releases }),
       node,
       createdAtMs,
       // The application may have moved on to another node, whose snapshots must stay the latest.

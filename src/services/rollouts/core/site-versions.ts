@@ -30,12 +30,9 @@ import type {
   AssignmentRecord,
   InstanceRecord,
   ServiceRecord,
-  VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { siblingsOf } from '../../applications/core/members.ts';
-import { hasWorked } from '../../applications/core/trials.ts';
 import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
 import { membersWith } from '../../maintenance/core/switches.ts';
 import { withPriority } from '../../preemption/core/admission.ts';
@@ -67,7 +64,6 @@ type AssignedVersion = Pick<
   | 'manualVersion'
   | 'sameReleaseSince'
   | 'isFallback'
-  | 'mayHaveNewerData'
   | 'activation'
 >;
 
@@ -146,7 +142,6 @@ function acceptVersion(
   service.parentVersion = version;
   service.parentRestart = restart;
   if (change === 'instances' || hasHeldSettings) {
-    if (current && isExcused(state, service, current)) current.outcome = 'worked';
     // If the parent abandons an unfinished update, the program that worked needs no second trial.
     const working = current?.outcome === 'open' ? lastWorking(service) : undefined;
     const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
@@ -170,18 +165,6 @@ function acceptVersion(
     ...(servesUndoneVersion(service) && { isRollback: true }),
   };
   recordParentVersion(service, assigned);
-}
-
-/**
- * Whether the application has worked here although this migration rejects the restored data. The
- * site then needs the version as a rollback target, like the box that it has replaced.
- */
-function isExcused(state: OrchestratorState, service: ServiceRecord, version: VersionRecord) {
-  if (!version.mayHaveNewerData || hasWorked(service)) return false;
-  const others = siblingsOf(state, service);
-  const isUnproven = (one: ServiceRecord) =>
-    !hasWorked(one) && one.versions?.every(({ mayHaveNewerData }) => !mayHaveNewerData);
-  return others.some(hasWorked) && !others.some(isUnproven);
 }
 
 /** A release that happens to undo the version on trial is not a rollback, and may have to wait. */
@@ -225,7 +208,6 @@ function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion)
   const current = must(currentVersion(service), 'current version');
   current.parentVersion = service.parentVersion;
   current.isParentFallback = assigned?.isFallback;
-  current.mayHaveNewerData = assigned?.mayHaveNewerData ?? current.mayHaveNewerData;
 }
 
 /**

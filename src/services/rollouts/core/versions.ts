@@ -14,7 +14,6 @@ import {
   replicasOf,
 } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
@@ -93,38 +92,7 @@ export function noteVersion(
   // Each of a series of restarts refers to the same version, which the history can therefore keep.
   const origin = (cause === 'restart' && findRestarted(source)) || sameAs;
   const version = { generation, createdAtMs: atMs, cause, sameAs: origin, declared };
-  const current: VersionRecord = { ...version, outcome, ...proof };
-  service.versions = [...versions, current];
-  const hadLaterProgram = hasLaterProgram(service, generation);
-  service.versions = recentVersions(service, service.versions);
-  // The data outlives the history, so a replacement box must still hear of the later program.
-  if (hadLaterProgram && !hasLaterProgram(service, generation)) current.mayHaveNewerData = true;
-}
-
-/**
- * Whether a rollback, a pin or a halt has left a program that can complete behind a later one.
- * Restarts and further releases renumber the program, so its first version counts.
- */
-export function hasLaterProgram(service: ServiceRecord, generation: number): boolean {
-  const { specs, versions = [] } = service;
-  const spec = specs.get(generation);
-  if (!spec || spec.restart.policy === 'always') return false;
-  // The table changes whenever a site joins.
-  const isSame = (one: VersionRecord) =>
-    isSameProgram({ ...specOf(service, one), siteTable: spec.siteTable }, spec);
-  const first = versions.find(isSame)?.generation ?? generation;
-  // A return to an even earlier program is not a later one.
-  const isLater = (one: VersionRecord) => findOrigin(versions, one) > first;
-  return versions.some((one) =>
-    isSame(one) ? one.mayHaveNewerData || isFallback(one) : isLater(one),
-  );
-}
-
-/** The generation that a version repeats, through any number of rollbacks. */
-function findOrigin(versions: readonly VersionRecord[], version: VersionRecord): number {
-  const earlier = versions.slice(0, versions.indexOf(version));
-  const source = earlier.find(({ generation }) => generation === version.sameAs);
-  return source ? findOrigin(earlier, source) : (version.sameAs ?? version.generation);
+  service.versions = recentVersions(service, [...versions, { ...version, outcome, ...proof }]);
 }
 
 /** For a site's own restart: the generation that it has restarted. */
