@@ -144,6 +144,17 @@ test('after a rollback, a new value reaches the till and repeats no migration', 
   expect([shop.migrated, shop.fleet.application.phase]).toEqual([['1', '2'], 'RUNNING']);
 });
 
+test.each(['root', 'north/a'])(
+  'at %s, a rollback skips a migration that differs in a variable',
+  async (site) => {
+    const shop = await openShop(site, {});
+    await shop.fleet.release({ db: '1', migrate: '2', till: '2' }, 0, ['db', 'migrate', 'till']);
+    await shop.run();
+    await shop.send({ type: 'rollbackApplication', name: 'shop' });
+    expect([shop.tills(), shop.migrated]).toEqual([['1'], ['1', '2']]);
+  },
+);
+
 const PATIENT = { ...CHECKED, update: { provenAfter: '2s', deadline: '5m', maxFailures: 2 } };
 
 describe.each([

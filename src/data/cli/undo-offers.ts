@@ -1,4 +1,4 @@
-/** Offers the snapshots of `backup.beforeUpdate` after a rollback, which never restores data. */
+/** Offers the snapshots from before an update after a rollback, which never restores data. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';

@@ -100,7 +100,7 @@ async function openShops(sites: readonly string[]) {
 test('a migration stays where it works, and the failing shop keeps its data', async () => {
   const shops = await openShops(['graz', 'ulm']);
   const { apply, attempt, fleet, listBeforeUpdate, query, tendril, untilShown, untilTill } = shops;
-  const SKIPPED = /shop-migrate.*COMPLETED.*skipped, because release \d has migrated the data/;
+  const SKIPPED = /shop-migrate.*COMPLETED.*skipped, because release 3 has migrated the data/;
   await succeeds(apply(projectOf(1, 'nothing')));
   await succeeds(apply(projectOf(1, 'nothing_else')));
   expect(await listBeforeUpdate('ulm')).toEqual([]);
@@ -113,7 +113,7 @@ test('a migration stays where it works, and the failing shop keeps its data', as
   await untilTill('graz', 2);
   expect(await query('ulm', 'select product from sales')).toBe('apple');
   const [before, ...others] = await listBeforeUpdate('ulm');
-  expect([before?.releases?.[0]?.release, others]).toEqual([expect.toBeOneOf([1, 2]), []]);
+  expect([before?.releases?.[0]?.release, others]).toEqual([1, []]);
 
   await tendril('rollback shop --wait');
   await untilTill('graz', 1);
