@@ -121,7 +121,10 @@ test('a migration stays where it works, and the failing shop keeps its data', as
 
   // The rig's power cut would leave the containers behind.
   await tendril('volume snapshot shop --on graz');
-  await tendril('stop shop --site graz --wait');
+  await tendril('stop shop --site graz');
+  const hasStopped = async () =>
+    (await fleet.api('graz').instances()).every(({ state }) => state === 'STOPPED');
+  await fleet.until('the shop has stopped', hasStopped, BOUND_MS);
   await fleet.node('graz').powerCut();
   await rm(fleet.node('graz').directory, { recursive: true });
   await tendril('site replace graz --yes');
