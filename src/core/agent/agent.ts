@@ -278,14 +278,9 @@ export class Agent {
         this.#parent.contents = input.reports;
         return;
       case 'volumesChanged':
-        this.#parent.volumes = input.reports;
-        for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
-        return;
       case 'dataReplaced':
-        this.#desired.migrated.replace(input.application, input.releases);
-        return;
       case 'holdsChanged':
-        this.#lifecycle.holds = input.holds;
+        this.#dataChanged(input);
         return;
       case 'loadMeasured':
         this.#loadMeasured(input);
@@ -384,6 +379,18 @@ export class Agent {
         : { ...this.#checked, Rebooting: 'an operator has requested a reboot' };
     this.#lifecycle.faultsChanged(this.#resources.findings, findings, nowMs);
     this.#resources.findings = findings;
+  }
+
+  #dataChanged(
+    input: Extract<AgentInput, { type: 'volumesChanged' | 'dataReplaced' | 'holdsChanged' }>,
+  ): void {
+    if (input.type === 'holdsChanged') this.#lifecycle.holds = input.holds;
+    else if (input.type === 'dataReplaced')
+      this.#desired.migrated.replace(input.application, input.releases);
+    else {
+      this.#parent.volumes = input.reports;
+      for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
+    }
   }
 
   #loadMeasured(input: Extract<AgentInput, { type: 'loadMeasured' }>): void {

@@ -1,4 +1,4 @@
-/** A Compose project with a Postgres at two shops, and a release whose migration renames a column. */
+/** A Compose project with Postgres at two shops, and a migration that renames a column. */
 import { rm } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ListedSnapshot } from '../../../src/features/backups/core/snapshot.ts';

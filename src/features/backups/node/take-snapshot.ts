@@ -200,7 +200,7 @@ class SnapshotWriter {
   /** The result of the latest pass, or else the previous snapshot. */
   #latest: string | undefined;
   #passStartMs: number | undefined;
-  /** As of the start of the latest pass, so the files have every migration that it calls complete. */
+  /** Read when a pass starts, so that the files have every migration that it calls complete. */
   #releases: readonly DataRelease[] = [];
 
   constructor(application: LocalApplication, repository: ResticRepository, init: WriterInit) {

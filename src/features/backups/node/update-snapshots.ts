@@ -1,10 +1,10 @@
 /**
- * The snapshot before a migration or, with `backup.beforeUpdate`, before every update. The node takes
- * one while it stages the new version, so that a failure stops nothing. Just before the new version
- * starts, it replaces that snapshot with one that also has the latest changes.
+ * The snapshot before a migration or, with `backup.beforeUpdate`, before every update. The node
+ * takes one while it stages the new version, so that a failure stops nothing. Just before the new
+ * version starts, it replaces that snapshot with one that also has the latest changes.
  *
- *  - backups/default-never-fails-release: A snapshot that nobody has asked for neither fails a
- *    release nor uses up its deadline. Without one, the migration reports a warning.
+ *  - backups/default-never-fails-release: Without that setting, a snapshot neither fails a
+ *    release nor uses up its deadline. If it fails, the migration reports a warning.
  */
 
 import { SerialQueue } from '../../../async/serial-queue.ts';
