@@ -27,7 +27,9 @@ async function play(layout: ShopLayout, ...steps: ReleaseStep[]): Promise<Releas
 describe.each(LAYOUTS)('at $site', (layout) => {
   describe.each(['hangs 2', '2 hangs'] as const)('after the release "%s"', (release) => {
     test('an urgent fix does not wait for the deadline', async () => {
-      const shop = await play(layout, [release, 5], ['3 3', 5]);
+      // A database that is down makes way for any fix, unless it may be migrating its data.
+      const own = release === 'hangs 2' ? ({ ...layout, rollback: 'manual' } as const) : layout;
+      const shop = await play(own, [release, 5], ['3 3', 5]);
       expect(shop.versions).toContain('hangs');
       expect(shop.fleet.site(layout.site)?.reason).toContain('apply --now');
       await shop.play(['expedite', 15]);
@@ -122,20 +124,23 @@ describe('a rollback that has to download its image again', () => {
   });
 
   test('continues after a long power cut', async () => {
-    const shop = await beginRollback(false, ['3 3', 1]);
+    const shop = await beginRollback(false);
+    await shop.play(['3 3', 1]);
     await shop.cutPower(6 * DEADLINE_SECONDS);
     await shop.fleet.run(DEADLINE_SECONDS);
     expect(shop.versions).not.toContain('3');
   });
 
   test('makes way for a fix after five deadlines', async () => {
-    const shop = await beginRollback(false, ['3 3', 1]);
+    const shop = await beginRollback(false);
+    await shop.play(['3 3', 1]);
     await shop.fleet.run(5.5 * DEADLINE_SECONDS);
     expect(shop.versions).toBe('3 3');
   });
 
   test('makes way for an urgent fix after one deadline', async () => {
-    const shop = await beginRollback(false, ['3 3', 1]);
+    const shop = await beginRollback(false);
+    await shop.play(['3 3', 1]);
     await shop.play(['expedite', AFTER_DEADLINE]);
     expect(shop.versions).toBe('3 3');
   });

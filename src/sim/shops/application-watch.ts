@@ -15,6 +15,7 @@
 import { must } from '../../core/base/assert.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';
+import { hasReleasedMigration } from '../../services/applications/core/trials.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import {
   APPLICATION,
@@ -48,6 +49,7 @@ export class ApplicationWatch {
   readonly #startedWebs = new Set<string>();
   /** By `SITE/MEMBER`: the volume, and how many entries it must have. Each start writes one. */
   readonly #written = new Map<string, { readonly by: ShopProgram; readonly entries: number }>();
+  #isUndoing = false;
 
   constructor(world: ShopWorld) {
     this.#world = world;
@@ -76,8 +78,34 @@ export class ApplicationWatch {
   /** The programs that run, or for the migration, the last one that has succeeded. */
   programsOf(site: Site, member: MemberName): readonly ShopProgram[] {
     const running = this.#world.programsAt(site, serviceOf(member));
+    if (member === 'migrate') this.#noteSkippedMigration(site);
     const completed = member === 'migrate' && running.length === 0 && this.#migrations.get(site);
     return completed ? [completed] : running;
+  }
+
+  /** A migration that its node has skipped counts as completed (volumes/no-earlier-migration). */
+  #noteSkippedMigration(site: Site): void {
+    const last = this.#migrations.get(site);
+    for (const box of last ? site.boxes : [])
+      for (const { id, reason, state } of box.agent?.core.reports.values() ?? []) {
+        const isSkipped = state === 'COMPLETED' && reason.startsWith('skipped');
+        const [assignment] = (isSkipped && box.agent?.core.assignmentsOf(id)) || [];
+        if (last && assignment) this.#migrations.set(site, { ...last, assignment, box });
+      }
+  }
+
+  /** The operator rolls back a release that has halted because of its migration. */
+  undoHaltedMigration(): void {
+    const { root } = this.#world;
+    const context = this.releases.length > 0 && !this.#isUndoing && this.#world.viewOf(root);
+    const view = context && applicationKind.view(APPLICATION, context);
+    const migration = context && context.state.services.get(serviceOf('migrate'));
+    if (!view || !view.halted || !migration || !hasReleasedMigration(context, migration)) return;
+    this.#isUndoing = true;
+    void this.#world.request(root, { type: 'rollbackApplication', name: APPLICATION }).then(() => {
+      this.allowSwitch(this.wanted ?? {});
+      this.#isUndoing = false;
+    });
   }
 
   /** Allows each site to replace the members in which the release differs from its own. */
@@ -180,6 +208,7 @@ export class ApplicationWatch {
     const key = `${site.name}/${assignment.spec.env.VERSION}`;
     if (this.#startedWebs.has(key)) return;
     this.#startedWebs.add(key);
+    this.#noteSkippedMigration(site);
     const migrated = this.#migrations.get(site)?.assignment.spec.env.VERSION;
     const fits = ({ migrate, web }: ApplicationRelease) =>
       web?.version === assignment.spec.env.VERSION && migrate?.version === migrated;

@@ -67,6 +67,7 @@ async function play(world: ShopWorld): Promise<ShopResult> {
     uptime.checkServices();
     world.fleetView.check();
     world.application.check();
+    world.application.undoHaltedMigration();
     clock.startTimer(SALE_EVERY_MS, tick);
   };
   tick();
