@@ -132,15 +132,13 @@ describe('a rollback that has to download its image again', () => {
   });
 
   test('makes way for a fix after five deadlines', async () => {
-    const shop = await beginRollback(false);
-    await shop.play(['3 3', 1]);
+    const shop = await beginRollback(false, ['3 3', 1]);
     await shop.fleet.run(5.5 * DEADLINE_SECONDS);
     expect(shop.versions).toBe('3 3');
   });
 
   test('makes way for an urgent fix after one deadline', async () => {
-    const shop = await beginRollback(false);
-    await shop.play(['3 3', 1]);
+    const shop = await beginRollback(false, ['3 3', 1]);
     await shop.play(['expedite', AFTER_DEADLINE]);
     expect(shop.versions).toBe('3 3');
   });

@@ -98,9 +98,10 @@ export class ApplicationWatch {
   undoHaltedMigration(): void {
     const { root } = this.#world;
     const context = this.releases.length > 0 && !this.#isUndoing && this.#world.viewOf(root);
-    const view = context && applicationKind.view(APPLICATION, context);
-    const migration = context && context.state.services.get(serviceOf('migrate'));
-    if (!view || !view.halted || !migration || !hasReleasedMigration(context, migration)) return;
+    if (!context) return;
+    const migration = context.state.services.get(serviceOf('migrate'));
+    if (!migration || !hasReleasedMigration(context, migration)) return;
+    if (!applicationKind.view(APPLICATION, context)?.halted) return;
     this.#isUndoing = true;
     void this.#world.request(root, { type: 'rollbackApplication', name: APPLICATION }).then(() => {
       this.allowSwitch(this.wanted ?? {});
