@@ -49,6 +49,7 @@
  */
 
 import type { VolumeHold } from '../../data/core/holds.ts';
+import type { MigratedData } from '../../data/core/migrated-data.ts';
 import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
@@ -148,6 +149,10 @@ export class Agent {
     return this.#locks;
   }
 
+  get migrated(): Pick<MigratedData, 'releasesOf'> {
+    return this.#desired.migrated;
+  }
+
   get rebootPhase(): RebootPhase {
     return this.#lifecycle.rebootPhase;
   }
@@ -221,6 +226,8 @@ export class Agent {
     this.#handle(input, nowMs);
     this.#locks.expire();
     this.#lifecycle.advanceAll(nowMs);
+    const mayOutdate = input.type === 'assignmentsSaved' || input.type === 'volumesChanged';
+    this.#desired.saveMigrated(this.#parent.volumes, mayOutdate);
     this.#locks.publish();
     if (this.#address !== null)
       for (const instance of this.#instances.values()) instance.followAddress(this.#address);
@@ -271,11 +278,9 @@ export class Agent {
         this.#parent.contents = input.reports;
         return;
       case 'volumesChanged':
-        this.#parent.volumes = input.reports;
-        for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
-        return;
+      case 'dataReplaced':
       case 'holdsChanged':
-        this.#lifecycle.holds = input.holds;
+        this.#dataChanged(input);
         return;
       case 'loadMeasured':
         this.#loadMeasured(input);
@@ -374,6 +379,18 @@ export class Agent {
         : { ...this.#checked, Rebooting: 'an operator has requested a reboot' };
     this.#lifecycle.faultsChanged(this.#resources.findings, findings, nowMs);
     this.#resources.findings = findings;
+  }
+
+  #dataChanged(
+    input: Extract<AgentInput, { type: 'volumesChanged' | 'dataReplaced' | 'holdsChanged' }>,
+  ): void {
+    if (input.type === 'holdsChanged') this.#lifecycle.holds = input.holds;
+    else if (input.type === 'dataReplaced')
+      this.#desired.migrated.replace(input.application, input.releases);
+    else {
+      this.#parent.volumes = input.reports;
+      for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
+    }
   }
 
   #loadMeasured(input: Extract<AgentInput, { type: 'loadMeasured' }>): void {

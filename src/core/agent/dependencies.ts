@@ -86,15 +86,19 @@ export class InstanceDependencies {
 
   /**
    * The wait for a required dependency that would keep a staged instance from starting. A broken
-   * one counts only if the switch would stop a predecessor that serves (ADR 0151).
+   * one counts only if the switch would stop a predecessor that serves (ADR 0151). The switch also
+   * waits for a predecessor that is still migrating, until that has used up its deadline.
    */
-  findBlocker(instance: InstanceOnNode): DependencyWait | null {
+  findBlocker(instance: InstanceOnNode, nowMs: number): DependencyWait | null {
     const absent = requiredBy(instance).find((one) => !this.#index.instancesOf(one, instance)[0]);
     if (absent) return describeWait(absent, ABSENT);
     const { activation, replaces = '' } = instance.assignment;
     // The predecessor may be what breaks the dependency, which only an operator can tell.
     if (activation === 'now' || instance.dependencyRule !== 'all') return null;
-    if (!this.#instances.get(replaces)?.isReady) return null;
+    const old = this.#instances.get(replaces);
+    if (old && isMigrating(old, nowMs))
+      return { reason: 'waiting for the previous migration to complete', isBlocked: false };
+    if (!old?.isReady) return null;
     this.#cachedBlockers ??= this.#findBlockers();
     return this.#cachedBlockers.get(instance) ?? null;
   }
@@ -199,6 +203,11 @@ function isStaging({ assignment }: InstanceOnNode): boolean {
   return assignment.isStaging === true;
 }
 
+function isMigrating(instance: InstanceOnNode, nowMs: number): boolean {
+  const { assignment, isAwaited, isProcessRunning, startedAtMs } = instance;
+  return isAwaited && isProcessRunning && nowMs < startedAtMs + assignment.spec.update.deadline;
+}
+
 function awaitsFirstStart(instance: InstanceOnNode): boolean {
   const { dependencyRule, finalExit } = instance;
   return isAccepted(instance) && (isStaging(instance) || (dependencyRule === 'all' && !finalExit));
@@ -230,10 +239,10 @@ function findObstacle({ condition }: ServiceDependency, instance: InstanceOnNode
   const pending: Obstacle = { kind: 'pending', text: PENDING[condition] };
   if (assignment.stop) return { kind: 'ended', text: ', which is stopped' };
   if (instance.isOutdated || instance.isBusy) return pending;
-  // A rolled-back migration has completed before, and may now reject the newer schema.
+  // A rolled-back migration has completed before. It runs again if the data has no record of that,
+  // and may then reject the newer schema.
   const hasEnded = finalExit !== null || instance.attempts >= assignment.spec.update.maxFailures;
-  const isRolledBack = assignment.isRollback ?? assignment.isFallback;
-  if (condition === 'completed' && isRolledBack && hasEnded) return null;
+  if (condition === 'completed' && assignment.isRollback && hasEnded) return null;
   if (finalExit?.exitCode === 0) return null;
   if (condition === 'started') return health || finalExit ? null : pending;
   if (finalExit) return { kind: 'ended', text: `, which has failed: ${finalExit.reason}` };

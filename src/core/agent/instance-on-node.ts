@@ -100,6 +100,8 @@ export class InstanceOnNode {
   wasStaged = false;
   /** Whether another instance waits for this one to complete. It is not ready before that. */
   isAwaited = false;
+  /** What `MigratedData` knows about this run of a migration. */
+  notedRun: 'started' | 'completed' | null = null;
   /** For each dependency with `restart`: the instances that the running program started with. */
   readonly knownDependencies = new Map<string, readonly string[]>();
   readonly #clock: ClockHistory;
@@ -262,8 +264,10 @@ export class InstanceOnNode {
   }
 
   reportFinalExit({ exitCode, reason }: FinalExit, nowMs: number): void {
-    if (exitCode === 0) this.setState('COMPLETED', nowMs, { exitCode, endpoints: [] });
-    else this.setState('FAILED', nowMs, { exitCode, reason, endpoints: [] });
+    // A one-off step may never be reported as running, which is when others show their warning.
+    const said = [exitCode === 0 ? '' : reason, this.warning].filter(Boolean).join('; ');
+    const state = exitCode === 0 ? 'COMPLETED' : 'FAILED';
+    this.setState(state, nowMs, { exitCode, reason: said, endpoints: [] });
   }
 
   /**
