@@ -28,7 +28,7 @@ export function register(program: Command, shell: Shell): void {
       'Uploads packages, replacing any package of the same architecture. Install commands that were printed before the change stop working.',
     )
     .argument('<files...>', 'the .tgz files of `npm run package`, one for each architecture');
-  addExamples(put, 'tendril package put tendril-0.1.0-linux-arm64.tgz').action(
+  addExamples(put, 'tendril package put tendril-0.2.0-linux-arm64.tgz').action(
     (paths: string[], _flags: unknown, called: Command) =>
       withTransport(shell, called, async (transport) => {
         for (const path of paths) {
