@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { assertState, type OrchestratorState } from '../core/orchestrator/state/state.ts';
-import { isKnownVersion, stampedEpoch } from '../core/orchestrator/state/version-stamps.ts';
+import {
+  isAhead,
+  isKnownVersion,
+  stampedEpoch,
+} from '../core/orchestrator/state/version-stamps.ts';
 import { INIT, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
 import { backupOrdersFor } from '../data/core/backup-orders.ts';
 import { compareCopies } from '../data/core/data-table.ts';
@@ -199,7 +203,10 @@ describe('the state', () => {
     const [before = expect.fail(), after = expect.fail()] = [site.core.state, state].map((one) =>
       one.children.get(db.child ?? ''),
     );
-    const held = { version: before.version, epoch: stampedEpoch(state, before, before.version) };
+    const held = {
+      version: before.version,
+      epoch: stampedEpoch(site.core.state, before, before.version),
+    };
     expect(isKnownVersion(state, after, held)).toBe(false);
   });
 
@@ -210,11 +217,18 @@ describe('the state', () => {
     expect(state.volumes.all()).toMatchObject([{ paths: ['data'] }]);
   });
 
-  test('instances keep their places, and no child is ahead of the replayed state', () => {
+  test('instances keep their places, and no child is ahead of the replayed state or the original', () => {
     const site = startSite();
     const state = convert(null, site.entries);
     expect([...state.instances.values()]).toEqual([...site.core.state.instances.values()]);
-    for (const [name, { version }] of site.core.state.children)
-      expect(state.children.get(name)?.version).toBeGreaterThan(version);
+    for (const [from, to] of [
+      [site.core.state, state],
+      [state, site.core.state],
+    ] as const)
+      for (const [name, member] of from.children) {
+        const held = { epoch: stampedEpoch(from, member, member.version), version: 2 ** 30 };
+        expect(isAhead(from, member, held)).toBe(true);
+        expect(isAhead(to, to.children.get(name) ?? expect.fail(), held)).toBe(false);
+      }
   });
 });

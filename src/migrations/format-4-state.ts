@@ -7,7 +7,6 @@ import { Changes } from '../core/orchestrator/state/changes.ts';
 import { decodeCommand } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
-import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
 import { listDataMounts } from '../data/core/application-data.ts';
 import { readDeclaration } from '../data/core/backup-orders.ts';
 import { hasId, keyOfData } from '../data/core/data-table.ts';
@@ -15,13 +14,6 @@ import { releaseRecord } from '../data/core/removed-children.ts';
 import { ownerOfService } from '../data/core/volumes.ts';
 import { ReplicaOrder } from './copy-order.ts';
 import { convertData, type Format4Data } from './format-4-data.ts';
-
-/**
- * A replay revises other assignments than the original run did, so it may end below the version of
- * the desired state that a child has. A group of replicas would refuse that child
- * (orchestrator/never-send-older).
- */
-const SKIPPED_VERSIONS = 1_000_000;
 
 export function convertState(
   snapshot: Format4Data | null,
@@ -44,13 +36,10 @@ export function convertState(
   order.renumber();
   declarePolicies(state);
   notePaths(state);
-  // With a new stamp, each child is sent its whole desired state, which now has the backup orders.
-  for (const member of state.children.values()) {
-    const stampedMs = Math.max(lastMs, member.stamps?.at(-1)?.atMs ?? 0);
-    member.version += SKIPPED_VERSIONS;
-    member.stamps = [];
-    stampVersions(member, stampedMs + 1);
-  }
+  // The replay, the original log and an earlier trial number the versions of a child's desired state
+  // differently, and a group refuses a child that is ahead within its epoch
+  // (orchestrator/never-send-older). In a new epoch, each child is sent its whole desired state.
+  state.epoch &&= `${state.epoch}.${Math.trunc(lastMs).toString(36)}`;
   return state;
 }
 

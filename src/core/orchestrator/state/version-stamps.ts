@@ -39,6 +39,10 @@ export function isKnownVersion(
 }
 
 /** Whether the child has a version of the current epoch that this replica has not reached. */
-export function isAhead(state: OrchestratorState, member: ChildState, hello: Hello): boolean {
+export function isAhead(
+  state: OrchestratorState,
+  member: ChildState,
+  hello: Pick<Hello, 'epoch' | 'version'>,
+): boolean {
   return hello.epoch.split('/', 1)[0] === state.epoch && hello.version > member.version;
 }

@@ -62,8 +62,9 @@ function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteV
   if (!member?.revokedTokens) return {};
   const secrets = listSentSecrets(state, member, published.secretsOf(path));
   const isFull = secrets.length >= siteLimits.sentSecrets || secrets.some(isWildcard);
-  // A restore starts a new epoch, and loses what was assigned after its backup.
-  const isComplete = state.epoch === state.firstEpoch && !isFull;
+  // A restore starts a new epoch, and loses what was assigned after its backup. A migration
+  // only adds a suffix to the epoch.
+  const isComplete = state.epoch.startsWith(state.firstEpoch) && !isFull;
   return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 
