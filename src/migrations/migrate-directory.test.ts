@@ -12,14 +12,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { openDataDirectory } from '../adapters/file-store/data-directory.ts';
 import { FileStore } from '../adapters/file-store/store.ts';
 import { LevelRaftStorage } from '../adapters/level/raft-storage.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { must } from '../core/base/assert.ts';
 import { assertState } from '../core/orchestrator/state/state.ts';
-import { encodeMembership } from '../core/raft/membership.ts';
+import { encodeMembership, type Replica } from '../core/raft/membership.ts';
 import type { RaftEntry } from '../core/raft/messages.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { logFolderOf } from '../server/replica/log.ts';
@@ -168,15 +168,49 @@ test("the log of a free node's cluster is converted", async () => {
   expect((await readLog(join(cluster, 'log'))).snapshot).toContain('"binding":"used"');
 });
 
-test('conversion/one-replica: the log of a group is refused, and stays as it is', async () => {
-  const path = unpack();
-  const other = { id: 'b', name: 'n2', url: 'https://n2:7443', role: 'voter' } as const;
-  await append(join(path, 'log'), 'membership', encodeMembership([other]));
-  const original = filesOf(join(path, 'log'));
-  await expect(start(path)).rejects.toMatchObject({
-    code: 'data_dir_format',
-    message: expect.stringContaining('its group also has n2'),
+describe('conversion/one-replica', () => {
+  async function unpackWith(role: Replica['role']) {
+    const path = unpack();
+    const profile = must(await readProfile(new FileStore(join(path, 'documents'))), 'a profile');
+    const own = { id: profile.uid, name: 'ulm', url: 'https://ulm:7443', role: 'voter' } as const;
+    const other = { id: 'z', name: 'n2', url: 'https://n2:7443', role };
+    await append(join(path, 'log'), 'membership', encodeMembership([own, other]));
+    return { other, own, path };
+  }
+
+  test('without a trial, one of several voters is refused, and its log stays as it is', async () => {
+    const { path } = await unpackWith('voter');
+    const original = filesOf(join(path, 'log'));
+    await expect(start(path)).rejects.toMatchObject({
+      code: 'data_dir_format',
+      message: expect.stringContaining('its group also has n2'),
+    });
+    expect([formatOf(path), filesOf(join(path, 'log'))]).toEqual([{ format: 4 }, original]);
+    expect(readdirSync(path).filter((name) => name.startsWith('migration'))).toEqual([]);
   });
-  expect([formatOf(path), filesOf(join(path, 'log'))]).toEqual([{ format: 4 }, original]);
-  expect(readdirSync(path).filter((name) => name.startsWith('migration'))).toEqual([]);
+
+  test('the only voter keeps its log and its learners', async () => {
+    const { other, own, path } = await unpackWith('learner');
+    const index = lastIndexIn((await readLog(join(path, 'log'))).raft);
+    await start(path);
+    const { snapshot } = (await readLog(join(path, 'log'))).raft;
+    expect(snapshot).toMatchObject({ index, membership: [own, other] });
+  });
+
+  test('on trial, another voter starts as a learner, and never forgets what it received', async () => {
+    const { other, own, path } = await unpackWith('voter');
+    await start(path, true);
+    const membership = [{ ...own, role: 'learner' }, other];
+    expect((await readLog(logFolderOf(path))).raft.snapshot).toMatchObject({
+      index: 1,
+      membership,
+    });
+    await mark(logFolderOf(path), 'https://received');
+    for (const isOnTrial of [true, false]) {
+      await start(path, isOnTrial);
+      const state = await restoreState(await readLog(logFolderOf(path)));
+      expect(state.parentUrls).toEqual(['https://received']);
+    }
+    expect(formatOf(path)).toEqual({ format: 5 });
+  });
 });

@@ -10,8 +10,9 @@
  *    only while the old version has added nothing to that log.
  *  - conversion/survives-power-cut: Each step is durable before the next one begins, and a start
  *    repeats the step that was interrupted.
- *  - conversion/one-replica: The log of a group is refused. Its replicas have their snapshots at
- *    different entries, so each would arrive at another state.
+ *  - conversion/one-replica: Only the log of a group's only voter is kept. Replicas have their
+ *    snapshots at different entries, so each would arrive at another state. Any other replica starts
+ *    as a learner whose log the voter replaces, and only on trial, which cannot pass without that.
  */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
@@ -29,6 +30,7 @@ import { jsonTexts } from '../core/base/json-texts.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { isOnlyVoter, type Replica } from '../core/raft/membership.ts';
 import { piecesOf, type SnapshotMetadata } from '../core/raft/messages.ts';
 import { sha256 } from '../drivers/sha256.ts';
 import { syncFolder } from '../io/replace-file.ts';
@@ -47,6 +49,10 @@ const DRAFT_FOLDER = `${MIGRATION_FOLDER}.new`;
 /** Names the replica and the last entry of the log from which the copy was made. */
 const SOURCE_FILE = 'source';
 const SOURCE_BYTES = 256;
+
+const USE_UPGRADE = 'install the previous version again, and run tendril upgrade';
+const REMOVE_OTHERS =
+  'with the previous version, remove all replicas but one; upgrade it; then let the others join again';
 
 interface MigrationComponents {
   readonly clock: Clock;
@@ -72,7 +78,7 @@ export async function migrateDirectory(
     : new LogMigration(components, path, profile);
   try {
     if (migration === 'due') {
-      await log.prepare({ mayReuse: !isOnTrial });
+      await log.prepare({ isOnTrial });
       if (isOnTrial) return;
       await writeFormat(path, { isMigrating: true });
       components.logger.debug({}, 'migration: the previous version no longer starts');
@@ -86,7 +92,8 @@ export async function migrateDirectory(
   }
 }
 
-type OldLog = LogContent & Omit<SnapshotMetadata, 'bytes'>;
+type LogHead = Omit<SnapshotMetadata, 'bytes'>;
+type OldLog = LogContent & LogHead;
 
 class LogMigration {
   readonly #components: MigrationComponents;
@@ -103,18 +110,23 @@ class LogMigration {
     this.#draft = join(home, DRAFT_FOLDER);
   }
 
-  /** Leaves a current copy, or none if there is no log. `mayReuse` keeps the work of a trial. */
-  async prepare({ mayReuse }: { readonly mayReuse: boolean }): Promise<void> {
+  /** Leaves a current copy, or none if there is no log. */
+  async prepare({ isOnTrial }: { readonly isOnTrial: boolean }): Promise<void> {
+    const { uid } = this.#profile;
     const old = await this.#readOld();
-    const source = `${this.#profile.uid} ${old?.index}\n`;
+    const isFollower = old !== null && !isOnlyVoter(old.membership, uid);
+    const source = `${uid} ${old?.index}\n`;
     const copied = await readWhole(join(this.#copy, SOURCE_FILE), SOURCE_BYTES);
+    // A follower continues even after a failed trial, because it has acknowledged entries.
+    const mayReuse = isFollower || !isOnTrial;
     if (mayReuse && copied && Buffer.from(copied).toString() === source) return;
     await this.#discardCopy();
     if (!old) return;
     const state = convertState(JSON.parse(old.snapshot ?? 'null'), old.entries, sha256);
-    this.#refuseGroup([...old.membership, ...state.replicas.values()]);
+    if (this.#etcd) this.#refuseGroup([...state.replicas.values()], REMOVE_OTHERS);
+    if (isFollower && !isOnTrial) this.#refuseGroup(old.membership, USE_UPGRADE);
     await makePrivateDirectory(this.#draft);
-    await writeLog(join(this.#draft, 'log'), old, state);
+    await writeLog(join(this.#draft, 'log'), isFollower ? headOfLearner(old, uid) : old, state);
     this.#done('wrote the converted log');
     await writeWhole(this.#draft, SOURCE_FILE, Buffer.from(source));
     await this.#move(this.#draft, this.#copy);
@@ -163,25 +175,22 @@ class LogMigration {
     }
     if (old?.index) return old;
     // A replica that has only just joined would receive the log of its group.
-    if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile));
+    if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile), REMOVE_OTHERS);
     return null;
   }
 
-  #refuseGroup(replicas: readonly { readonly id: string; readonly name: string }[]): void {
+  #refuseGroup(
+    replicas: readonly { readonly id: string; readonly name: string }[],
+    remedy: string,
+  ): void {
     const others = new Set(
       replicas.flatMap(({ id, name }) => (id === this.#profile.uid ? [] : name)),
     );
     if (others.size === 0) return;
     throw new CodedError(
       'data_dir_format',
-      `${this.#home} has format 4, which only a single replica can convert, but its group also has ${[...others].join(', ')}`,
-      [
-        {
-          field: '',
-          message:
-            'with the previous version, remove all replicas but one; upgrade it; then let the others join again',
-        },
-      ],
+      `${this.#home} has format 4, which this replica cannot convert, because its group also has ${[...others].join(', ')}`,
+      [{ field: '', message: remedy }],
     );
   }
 
@@ -210,9 +219,21 @@ class LogMigration {
   }
 }
 
+/**
+ * Places a snapshot before any entry that the voter still has, so that the voter sends its own.
+ * Until then, the replica has its former state, and so keeps its files and recognises its peers.
+ */
+function headOfLearner({ membership }: LogHead, uid: string): LogHead {
+  const demote = (one: Replica): Replica => (one.id === uid ? { ...one, role: 'learner' } : one);
+  return { index: 1, term: 1, membership: membership.map(demote) };
+}
+
 /** Writes a log that consists of a snapshot, the way a follower receives one. */
-async function writeLog(folder: string, old: OldLog, state: OrchestratorState): Promise<void> {
-  const { index, membership, term } = old;
+async function writeLog(
+  folder: string,
+  { index, membership, term }: LogHead,
+  state: OrchestratorState,
+): Promise<void> {
   const content = Buffer.from(serialise(state));
   const head = { index, term, membership, bytes: content.length };
   const storage = new LevelRaftStorage(folder);

@@ -9,8 +9,10 @@ import { createAgent } from '../../io/http-client.ts';
 import { RelayAgent } from './peer-relay.ts';
 
 const PATH = '/peer';
-/** Change this name whenever the frame layout changes, so that replicas detect the difference. */
-export const PROTOCOL = 'tendril-peer-1';
+/** Change this name whenever the frame layout or the data format of the log changes. */
+export const PROTOCOL = 'tendril-peer-2';
+/** In the order of preference. A link of the earlier protocol carries no frames. */
+export const ACCEPTED_PROTOCOLS = [PROTOCOL, 'tendril-peer-1'];
 export const DIAL_HEADER = 'tendril-dial';
 /** The header that carries the path, in the order in which the dialled replica sees it. */
 export const RELAY_HEADER = 'tendril-relay';
@@ -39,7 +41,7 @@ export function openPeerWebSocket(
   const agent = isRelayed
     ? new RelayAgent(() => openStream([...path, to.id]), tls(to.id))
     : createAgent('https:');
-  return new WebSocket(`${to.url.replace(/^https:/, 'wss:')}${PATH}`, [PROTOCOL], {
+  return new WebSocket(`${to.url.replace(/^https:/, 'wss:')}${PATH}`, ACCEPTED_PROTOCOLS, {
     ...tls(to.id),
     agent,
     headers: {

@@ -66,8 +66,13 @@ describe('peer links over TLS WebSockets', () => {
   const heardOf = ({ heard }: { heard: EventRecorder<string> }, text: string, times = 1) =>
     heard.until(times, (one) => one === text);
   /** Dials as another program would, with the certificate of a replica. */
-  const dialRaw = async (to: string, identity: ChildIdentity, dial = '99') => {
-    const webSocket = new WebSocket(`wss://127.0.0.1:${site.portOf(to)}/peer`, ['tendril-peer-1'], {
+  const dialRaw = async (
+    to: string,
+    identity: ChildIdentity,
+    dial = '99',
+    protocol = 'tendril-peer-2',
+  ) => {
+    const webSocket = new WebSocket(`wss://127.0.0.1:${site.portOf(to)}/peer`, [protocol], {
       ...dialReplicaOptions(identity, to),
       headers: { 'tendril-dial': dial },
     });
@@ -167,6 +172,20 @@ describe('peer links over TLS WebSockets', () => {
       expect(a.heard.all.slice(before)).toEqual(['disconnected r2']);
     },
   );
+
+  it('peer-dial/formats-share-nothing: connects to the earlier protocol, but passes no frame', async () => {
+    site = await PeerSite.open(identities);
+    const a = start('r1');
+    const { webSocket, said } = await dialRaw('r1', site.identityOf('r2'), '7', 'tendril-peer-1');
+    await Promise.all([heardOf(a, 'connected r2'), said.until(1, (text) => text === 'welcome')]);
+    a.link.send('r2', Buffer.from('new'));
+    webSocket.send(Buffer.from('old'));
+    webSocket.send('invalid'); // ends the connection after both frames
+    await said.until(1, (text) => text === '4400 invalid_request');
+    await heardOf(a, 'disconnected r2');
+    expect(said.all).toEqual(['welcome', '4400 invalid_request']);
+    expect(a.heard.all).toEqual(['connected r2', 'disconnected r2']);
+  });
 
   it('peer-dial/keep-same-connection: refuses a connection of lower rank, and names the number of the present one', async () => {
     site = await PeerSite.open(identities);

@@ -14,6 +14,8 @@
  *  - peer-dial/relay-fallback: If two replicas cannot reach each other, their connection goes
  *    through other replicas (route-table.ts, peer-relay.ts). The direct route is retried, and
  *    replaces the relayed connection.
+ *  - peer-dial/formats-share-nothing: No frame passes between replicas with different data formats.
+ *    They stay connected, so that an upgrade still reaches a replica behind relays.
  */
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -40,6 +42,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
 import { type DialRank, outranks, parseDialNumber } from './dial-rank.ts';
 import {
+  ACCEPTED_PROTOCOLS,
   DIAL_HEADER,
   DIAL_TIMEOUT_MS,
   openPeerWebSocket,
@@ -104,6 +107,8 @@ interface PeerState {
   listedUrl: string;
   socket: PeerSocket | null;
   hasVoterCertificate: boolean;
+  /** peer-dial/formats-share-nothing */
+  hasSameFormat: boolean;
   connectedAtMs: number;
   readonly dialRoute: DialRoute;
   dial: Dial | null;
@@ -124,7 +129,7 @@ export class WebSocketPeerLink implements PeerLink {
     clientTracking: false,
     perMessageDeflate: false,
     maxPayload: limits.peerFrameBytes,
-    handleProtocols: (offered) => offered.has(PROTOCOL) && PROTOCOL,
+    handleProtocols: (offered) => ACCEPTED_PROTOCOLS.find((one) => offered.has(one)) ?? false,
   });
   /** WebSockets that are not closed yet. `close` waits for them. */
   readonly #open = new Set<WebSocket>();
@@ -185,7 +190,8 @@ export class WebSocketPeerLink implements PeerLink {
   }
 
   send(peer: ReplicaId, frame: Uint8Array): void {
-    this.#peers.get(peer)?.socket?.send(frame);
+    const known = this.#peers.get(peer);
+    if (known?.hasSameFormat) known.socket?.send(frame);
   }
 
   refuse(peer: ReplicaId): void {
@@ -337,7 +343,8 @@ export class WebSocketPeerLink implements PeerLink {
       {
         receivedText: (text) => this.#receivedText(peer, text),
         received: (frame) => {
-          if (peer.socket === connection) this.#notify((listener) => listener.received(id, frame));
+          if (peer.socket === connection && peer.hasSameFormat)
+            this.#notify((listener) => listener.received(id, frame));
         },
         ended: (reason, silentMs) => {
           if (peer.socket === connection) this.#lost(peer, reason, silentMs);
@@ -345,6 +352,7 @@ export class WebSocketPeerLink implements PeerLink {
       },
     );
     peer.socket = connection;
+    peer.hasSameFormat = webSocket.protocol === PROTOCOL;
     peer.hasVoterCertificate =
       socket instanceof TLSSocket && certifiedRoleOf(peerCertificateOf(socket)) === 'voter';
     this.#announce(this.#routes.connected(id, path));
@@ -494,6 +502,7 @@ function newPeer(replica: Replica, nowMs: number): PeerState {
     listedUrl: replica.url,
     socket: null,
     hasVoterCertificate: false,
+    hasSameFormat: false,
     connectedAtMs: 0,
     dialRoute: new DialRoute(nowMs),
     dial: null,

@@ -6,6 +6,7 @@
  */
 import { Condition } from '../../async/condition.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
+import { canShareLog, FIRST_GROUP_VERSION } from '../../core/model/protocol-version.ts';
 import type { ReplicaRecord } from '../../core/model/views/replicas.ts';
 import {
   isVoter,
@@ -88,14 +89,15 @@ export class MembershipReconciler {
     else if (!this.#isAsDesired(now.membership)) this.#reconcileLater();
   }
 
-  /** A promotion waits for a voter's certificate (ADR 0144), but must not hold up other steps. */
+  /**
+   * A promotion waits for a voter's certificate (ADR 0144), and for a version that cannot return to
+   * another data format after its trial. It must not hold up other steps.
+   */
   #listAttainable(membership: Membership): ReplicaRecord[] {
     const { desired, hasVoterCertificate } = this.#components;
-    return [...desired()].map((one) =>
-      isVoter(membership, one.id) || hasVoterCertificate(one.id)
-        ? one
-        : { ...one, role: 'learner' },
-    );
+    const mayVote = ({ id, protocol = FIRST_GROUP_VERSION }: ReplicaRecord) =>
+      isVoter(membership, id) || (hasVoterCertificate(id) && canShareLog(protocol));
+    return [...desired()].map((one) => (mayVote(one) ? one : { ...one, role: 'learner' }));
   }
 
   close(): void {

@@ -109,7 +109,7 @@ test(
 );
 
 test(
-  'conversion/one-replica: a group is upgraded as one replica, and formats never share a log',
+  'conversion/one-replica: an installed package refuses a group, and formats never share a log',
   async () => {
     let program = earlier.program;
     const group = await startGroup({ voters: 2, program: () => program });
