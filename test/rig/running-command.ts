@@ -7,6 +7,7 @@ import { PROGRAM } from './tendril-process.ts';
 export function startCommand(site: Deployment, ...words: string[]) {
   const child = spawn(process.execPath, [PROGRAM, ...words], {
     env: site.env,
+    cwd: site.directory,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const said = { stdout: '', stderr: '' };

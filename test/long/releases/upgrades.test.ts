@@ -232,7 +232,7 @@ describe('a site of two nodes', () => {
 test.each(['standing', 'on-demand'])(
   'replicas are upgraded one at a time, and the package crosses the link once: %s',
   async (leadership) => {
-    // A group cannot convert format 4 (conversion/one-replica), so only the root starts from it.
+    // upgrade-fleet.test.ts has groups that start from the earlier release.
     const program = (name: string) => (name === 'root' ? earlier.program : undefined);
     const flags = (name: string) => (name === 'garching' ? ['--leadership', leadership] : []);
     const site = await startDeployment({ wires: true, flags, program });

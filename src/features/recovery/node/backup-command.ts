@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { unescape as decodeQuery } from 'node:querystring';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import * as z from 'zod/mini';
 import { accept } from '../../../cli/api/accept.ts';
 import { fetchCaHistory } from '../../../cli/api/ca-history.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
@@ -24,6 +25,7 @@ import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import { formatBackupStatus, readBackupStatus, warnOfMissingImages } from '../cli/backup-status.ts';
 import {
+  backupStatusSchema,
   DEFAULT_SCHEDULE,
   MISSING_IMAGES_HEADER,
   type OrchestratorBackupStatus,
@@ -91,6 +93,33 @@ export function register(program: Command, shell: Shell): void {
     shell.stdout.write(formatBackupStatus(await withTransport(shell, status, readBackupStatus)));
   });
   addStoreCommands(backup, shell);
+}
+
+/**
+ * Writes a backup on behalf of another command, and returns a line for each file that it used. An
+ * orchestrator without a recovery key is given one. Each has a key file of its own, because a region
+ * could list a site with the root's name to get its authority endorsed (restore/no-forgery).
+ */
+export async function takeBackup(transport: ApiTransport, shell: Shell): Promise<string[]> {
+  const { cluster } = transport;
+  const lines: string[] = [];
+  // Release 0.1.0 does not report its protection.
+  const schema = z.omit(backupStatusSchema, { protection: true });
+  const { authority, name, settings } = accept(schema, await transport.json('GET', '/v1/backup'));
+  if (settings === null) {
+    await checkClaimedName(transport, shell, name);
+    const keyFile = `${['recovery', ...cluster].join('_')}.key`;
+    const path = resolve(shell.cwd, keyFile);
+    if (!existsSync(path)) await createRecoveryKey(path);
+    const key = await readRecoveryKey(path);
+    const body = { recipient: key.recipient, endorsement: endorseAuthority(key, name, authority) };
+    await transport.json('PUT', '/v1/backup', { body });
+    lines.push(`its recovery key is now ${keyFile}; keep that file secret and safe`);
+  }
+  const time = new Date(shell.nowMs()).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  const file = `${['backup', ...cluster, time].join('_')}.age`;
+  await save(await transport.forward('POST', '/v1/backup/file', {}), resolve(shell.cwd, file));
+  return [...lines, `wrote the backup ${file}`];
 }
 
 function refuseMistypedCommand(backup: Command, file: string): void {

@@ -1,11 +1,13 @@
 /** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0035). */
 
+import * as z from 'zod/mini';
 import type { Api, ReplicaGroup, RouteContext } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
 import { emptySchema, nameParamsSchema } from '../../../api/schemas.ts';
 import { senderOf } from '../../../api/sender.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
 import type { Sender } from '../../../core/model/views/audit.ts';
 import type { ReplicaPeer } from '../../../core/model/views/replicas.ts';
 import {
@@ -26,6 +28,8 @@ export interface UpgradeRouter {
   send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
   /** Carries out an order on this replica. */
   carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
+  /** Sends an order to another replica, on behalf of a voter that this replica has checked. */
+  relay(replica: string, order: UpgradeOrder): Promise<UpgradeReport>;
   /** Starts or renews the lease of the child's restart, and resolves once it is committed. */
   expectRestart(child: string): Promise<void>;
   /** Lets the child download this package. */
@@ -77,14 +81,23 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
       schema: {
         operationId: 'upgradeReplica',
         summary: 'Accepts one step of an upgrade from a voter',
+        description: 'With `for`, passes the step on to the replica with that name.',
+        querystring: z.object({ for: z.optional(nameSchema) }),
         ...exchange,
       },
       config: {
         access: 'certificate',
-        errors: ['certificate_refused', 'not_a_member', 'forbidden', 'conflict'],
+        errors: [
+          'certificate_refused',
+          'not_a_member',
+          'forbidden',
+          'conflict',
+          'not_found',
+          'unreachable',
+        ],
       },
     },
-    ({ body }) => router.carryOut(body),
+    ({ body, query }) => (query.for ? router.relay(query.for, body) : router.carryOut(body)),
   );
 }
 

@@ -15,7 +15,9 @@ async function surveyWith(below: Partial<OrchestratorMembers>) {
     expect(path.length).toBeLessThan(limits.nodePathLength);
     return { ...NO_MEMBERS, ...(path.length === 0 ? { clusters: [SITE] } : below) };
   };
-  const tree = await survey({ members }, [], (path) => passedOver.push(path.join('/')));
+  const tree = await survey({ members, isLeftBehind: async () => false }, [], (path) =>
+    passedOver.push(path.join('/')),
+  );
   return { tree, passedOver };
 }
 

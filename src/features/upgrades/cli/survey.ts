@@ -10,8 +10,13 @@ import type { UpgradeClient } from './upgrade-client.ts';
 /** Called with the path of a node or cluster that is skipped because it cannot be reached. */
 export type OnSkipped = (path: ClusterPath, reason: string) => void;
 
+interface SurveyClient extends Pick<UpgradeClient, 'members'> {
+  /** Whether a replica is online, and out of its group only because of its data format. */
+  isLeftBehind(cluster: ClusterPath, replica: string): Promise<boolean>;
+}
+
 export async function survey(
-  client: Pick<UpgradeClient, 'members'>,
+  client: SurveyClient,
   path: ClusterPath,
   onSkipped: OnSkipped,
   isWanted: (cluster: ClusterPath) => boolean = () => true,
@@ -33,7 +38,12 @@ export async function survey(
     // cluster.
     .filter(({ name, state }) => !replicaNames.has(name) && state !== 'used')
     .filter((node) => isOnline(node.name, isConnected(node)));
-  const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));
+  const isThere = await Promise.all(
+    replicas.map(
+      async ({ connected, name }) => connected !== false || client.isLeftBehind(path, name),
+    ),
+  );
+  const online = replicas.filter(({ name }, at) => isOnline(name, isThere[at] === true));
   const below: OrchestratorTree[] = [];
   for (const cluster of clusters.filter(({ name }) => isWanted([...path, name]))) {
     if (!isOnline(cluster.name, isConnected(cluster), 'the whole site is offline')) continue;

@@ -5,7 +5,7 @@ import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { type ProgressDisplay, showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
-import { unreachable } from '../../../core/base/assert.ts';
+import { must, unreachable } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { SiteAttempt, WavePass } from '../../../services/maintenance/cli/command-waves.ts';
@@ -17,6 +17,7 @@ import {
 import type { UpgradeOutcome } from '../core/node-upgrade.ts';
 import { type NodeToUpgrade, sequenceNodes, UpgradeSchedule } from '../core/schedule.ts';
 import type { UpgradeReport } from '../core/schema.ts';
+import { GroupConversion, type GroupObstacle } from './group-conversion.ts';
 import { type OnSkipped, survey } from './survey.ts';
 import { UpgradeClient } from './upgrade-client.ts';
 import { type SentRelease, upgradeNode } from './upgrade-node.ts';
@@ -25,6 +26,8 @@ interface TreeUpgradeComponents {
   readonly shell: Shell;
   readonly transport: ApiTransport;
   readonly fleet: FleetMaintenance;
+  /** Writes a backup of an orchestrator, and resolves with lines that describe it. */
+  readonly backUp: (cluster: ClusterPath) => Promise<readonly string[]>;
 }
 
 interface TreeUpgradeInit {
@@ -38,6 +41,7 @@ export class TreeUpgrade {
   readonly #shell: Shell;
   readonly #client: UpgradeClient;
   readonly #fleet: FleetMaintenance;
+  readonly #groups: GroupConversion;
   readonly #top: ClusterPath;
   readonly #release: SentRelease;
   readonly #init: TreeUpgradeInit;
@@ -49,6 +53,8 @@ export class TreeUpgrade {
   readonly #unpinned = new Set<string>();
   /** The sites at which a node had to wait in the latest attempt. */
   readonly #held = new Map<string, MachineHold>();
+  /** The paths of the orchestrators that have several replicas. */
+  readonly #replicated = new Set<string>();
   readonly #uptimesMs = new Map<string, number>();
   #progress: ProgressDisplay | null = null;
 
@@ -59,6 +65,20 @@ export class TreeUpgrade {
     this.#top = components.transport.cluster;
     this.#release = sent;
     this.#init = init;
+    const { backUp, fleet } = components;
+    const ordered = must([...sent.packages.values()][0], 'a package');
+    this.#groups = new GroupConversion(
+      {
+        client: this.#client,
+        sleep: (ms) => fleet.sleep(ms),
+        upgrade: (node, hold) => this.#upgrade(node, hold),
+        backUp: async (cluster) => {
+          for (const line of await backUp(cluster))
+            this.#say(`${cluster.join('/') || 'the root'}: ${line}`);
+        },
+      },
+      ordered,
+    );
   }
 
   /** Runs the upgrade. Throws `Exit` unless all nodes end up on the new version. */
@@ -88,7 +108,15 @@ export class TreeUpgrade {
   async #survey(isWanted?: (cluster: ClusterPath) => boolean): Promise<NodeToUpgrade[]> {
     const skip: OnSkipped = (path, reason) =>
       this.#ended(path.join('/'), { type: 'passedOver', reason });
-    const nodes = sequenceNodes(await survey(this.#client, this.#top, skip, isWanted));
+    const client = {
+      members: async (path: ClusterPath) => {
+        const members = await this.#client.members(path);
+        if (members.replicas.length > 1) this.#replicated.add(path.join('/'));
+        return members;
+      },
+      isLeftBehind: this.#groups.isLeftBehind.bind(this.#groups),
+    };
+    const nodes = sequenceNodes(await survey(client, this.#top, skip, isWanted));
     for (const node of nodes) this.#outcomes.delete(siteOf(node));
     return nodes;
   }
@@ -105,9 +133,18 @@ export class TreeUpgrade {
     const nodes = found.filter((node) => sites.includes(siteOf(node)));
     const judge = (site: string) => this.#judgeSite(nodes.filter((one) => siteOf(one) === site));
     const failed = new Set<string>();
+    /** For each group whose turn has come: why its replicas may not restart, if they may not. */
+    const obstacles = new Map<string, GroupObstacle | null>();
     await this.#schedule(nodes, isHalted, async (node) => {
       if (failed.has(siteOf(node))) return null;
-      const outcome = await this.#upgrade(node, this.#findHoldBelow(node));
+      const hold = this.#findHoldBelow(node);
+      const isInGroup = node.isReplica && this.#replicated.has(siteOf(node));
+      if (isInGroup && !hold && !obstacles.has(siteOf(node)))
+        obstacles.set(siteOf(node), await this.#groups.convert(node.cluster));
+      const obstacle = obstacles.get(siteOf(node));
+      if (obstacle)
+        this.#ended(pathOf({ ...node, name: obstacle.replica ?? node.name }), obstacle.outcome);
+      const outcome = obstacle?.outcome ?? (await this.#upgrade(node, hold));
       if (outcome.type === 'staged') this.#held.set(siteOf(node), outcome.hold);
       if (outcome.type === 'failed') {
         failed.add(siteOf(node));
@@ -192,13 +229,21 @@ export class TreeUpgrade {
   }
 
   #ended(path: string, outcome: UpgradeOutcome): void {
-    this.#progress?.end();
-    this.#progress = null;
+    this.#endProgress();
     const before = this.#outcomes.get(path)?.type;
     if (before === 'upgraded' && outcome.type === 'unchanged') return;
     this.#outcomes.set(path, outcome);
-    const line = `${path}: ${describe(outcome, this.#release.version)}`;
-    if (before !== outcome.type) this.#shell.stdout.write(`${printable(line)}\n`);
+    if (before !== outcome.type) this.#say(`${path}: ${describe(outcome, this.#release.version)}`);
+  }
+
+  #say(line: string): void {
+    this.#endProgress();
+    this.#shell.stdout.write(`${printable(line)}\n`);
+  }
+
+  #endProgress(): void {
+    this.#progress?.end();
+    this.#progress = null;
   }
 
   #count(type: UpgradeOutcome['type']): number {

@@ -2,7 +2,8 @@
  * The sequence in which an upgrade reaches the nodes of a tree (ADR 0035).
  *
  *  - upgrade/replicas-restart-last: A replica restarts only after all nodes below its orchestrator,
- *    and never together with another replica of it. The leader is the last.
+ *    and never together with another replica of it. The leader is the last, unless it
+ *    converts the log for the others (cli/group-conversion.ts).
  *  - upgrade/first-node-alone: The first node of a cluster goes alone. So one replica fetches the
  *    package from the parent, and the others fetch it from that replica.
  */

@@ -9,7 +9,9 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { readPackage, splitPackage } from '../../../adapters/versions/package-file.ts';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withClient } from '../../../cli/connect.ts';
+import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -74,9 +76,17 @@ export function register(program: Command, shell: Shell): void {
         });
       await send(programs);
       shell.stdout.write(`${lines.join('\n')}\n`);
-      await new TreeUpgrade({ fleet, shell, transport }, { ...release, supplyNodejs }, flags).run();
+      const backUp = (cluster: ClusterPath) => backUpCluster(transport, shell, cluster);
+      const components = { backUp, fleet, shell, transport };
+      await new TreeUpgrade(components, { ...release, supplyNodejs }, flags).run();
     });
   });
+}
+
+async function backUpCluster(transport: ApiTransport, shell: Shell, cluster: ClusterPath) {
+  const { takeBackup } = await import('../../recovery/node/backup-command.ts');
+  const below = transport.toCluster(cluster);
+  return takeBackup(below, shell).finally(() => below.close());
 }
 
 async function readRelease({ cwd }: Shell, flags: UpgradeFlags) {

@@ -7,6 +7,7 @@ import { validate } from '../../../core/model/validation.ts';
 import type { Sender } from '../../../core/model/views/audit.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { withActor } from '../../../core/orchestrator/state/changes.ts';
+import type { LeaderAddress } from '../../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { callNode } from '../../../io/node-client.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -83,6 +84,12 @@ export class UpgradeService implements UpgradeRouter {
     return { ...(await upgrader.carryOut({ ...order, step: 'report' }, fetch)), phase: 'starting' };
   }
 
+  async relay(name: string, order: UpgradeOrder): Promise<UpgradeReport> {
+    const replica = this.#components.group.replicaNamed(name);
+    if (replica === null) throw new CodedError('not_found', `replica ${name}`);
+    return this.#call(replica, order);
+  }
+
   async expectRestart(child: string): Promise<void> {
     const outcome = await this.#components.driver.submit({ type: 'expectRestart', child });
     if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
@@ -93,24 +100,51 @@ export class UpgradeService implements UpgradeRouter {
   }
 
   async #deliver(node: string, order: UpgradeOrder): Promise<UpgradeReport> {
-    const { clock, core, group, identity } = this.#components;
+    const { clock, core, group } = this.#components;
     if (node === this.#init.profile.name) return this.carryOut(order);
     const replica = group.replicaNamed(node);
-    if (replica !== null) {
-      const [url, trust] = [group.dialUrl(replica), { ...identity.replica, replica: replica.id }];
-      const path = '/v1/replicas/upgrade';
-      const response = await call({ url, method: 'POST', path, trust, body: order });
-      const report = validate(tolerant(upgradeReportSchema), response);
-      if (report.ok) return report.value;
-      throw new CodedError(
-        'unreachable',
-        `this version does not understand the response from ${node}`,
-      );
-    }
+    if (replica !== null) return this.#sendThroughAnyVoter(replica, order);
     if (core.state.children.get(node)?.record.kind !== 'node')
       throw new CodedError('not_found', `node ${node}`);
     for (const sha256 of listOrderedBlobs(order)) this.allowPackage(node, sha256);
     const dial = (child: string) => dialChild(this.#components, child);
     return callNode({ clock, dial }, node, ORDER_UPGRADE, order);
   }
+
+  /**
+   * A replica that needs an upgrade to follow the log obeys only the voters that it knew, which may
+   * not include this one.
+   */
+  async #sendThroughAnyVoter(replica: LeaderAddress, order: UpgradeOrder): Promise<UpgradeReport> {
+    try {
+      return await this.#call(replica, order);
+    } catch (error) {
+      if (!isRefusedSender(error)) throw error;
+      let problem: unknown = error;
+      for (const voter of this.#components.group.otherVoters.filter(({ id }) => id !== replica.id))
+        try {
+          return await this.#call(voter, order, `?for=${replica.name}`);
+        } catch (next) {
+          if (!isRefusedSender(next)) problem = next;
+        }
+      throw problem;
+    }
+  }
+
+  async #call(replica: LeaderAddress, order: UpgradeOrder, query = ''): Promise<UpgradeReport> {
+    const { group, identity } = this.#components;
+    const [url, trust] = [group.dialUrl(replica), { ...identity.replica, replica: replica.id }];
+    const path = `/v1/replicas/upgrade${query}`;
+    const response = await call({ url, method: 'POST', path, trust, body: order });
+    const report = validate(tolerant(upgradeReportSchema), response);
+    if (report.ok) return report.value;
+    throw new CodedError(
+      'unreachable',
+      `this version does not understand the response from ${replica.name}`,
+    );
+  }
+}
+
+function isRefusedSender(error: unknown): boolean {
+  return error instanceof CodedError && ['forbidden', 'not_a_member'].includes(error.code);
 }
