@@ -36,8 +36,8 @@ export function convertState(
   order.renumber();
   declarePolicies(state);
   notePaths(state);
-  // The replay, the original log and an earlier trial number the versions of a child's desired state
-  // differently, and a group refuses a child that is ahead within its epoch
+  // The replay, the original log and an earlier trial number the versions of a child's desired
+  // state differently, and a group refuses a child that is ahead within its epoch
   // (orchestrator/never-send-older). In a new epoch, each child is sent its whole desired state.
   state.epoch &&= `${state.epoch}.${Math.trunc(lastMs).toString(36)}`;
   return state;

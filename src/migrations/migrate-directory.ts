@@ -11,8 +11,8 @@
  *  - conversion/survives-power-cut: Each step is durable before the next one begins, and a start
  *    repeats the step that was interrupted.
  *  - conversion/one-replica: Only the log of a group's only voter is kept. Replicas have their
- *    snapshots at different entries, so each would arrive at another state. Any other replica starts
- *    as a learner whose log the voter replaces, and only on trial, which cannot pass without that.
+ *    snapshots at different entries, so each would arrive at another state. Any other replica
+ *    starts as a learner, and only in a trial, which passes once the voter has sent its log.
  */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';

@@ -97,7 +97,7 @@ export function register(program: Command, shell: Shell): void {
 
 /**
  * Writes a backup on behalf of another command, and returns a line for each file that it used. An
- * orchestrator without a recovery key is given one. Each has a key file of its own, because a region
+ * orchestrator without a recovery key is given one. Each has its own key file, because a region
  * could list a site with the root's name to get its authority endorsed (restore/no-forgery).
  */
 export async function takeBackup(transport: ApiTransport, shell: Shell): Promise<string[]> {

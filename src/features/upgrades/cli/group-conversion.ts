@@ -6,8 +6,8 @@
  * After that, each replica is upgraded as usual. It receives the converted log during its trial,
  * and the leader promotes it afterwards.
  *
- *  - upgrade/record-before-demoting: A voter is demoted only after a backup, and after the log has a
- *    record of it. Every run gives the recorded voters their role back.
+ *  - upgrade/record-before-demoting: A voter is demoted only after a backup, and after the log has
+ *    a record of it. Every run gives the recorded voters their role back.
  *  - upgrade/demote-offline-first: Voters are demoted one at a time, the offline ones first.
  *    Otherwise the remaining voters could lack a majority.
  */
@@ -165,7 +165,7 @@ function chooseVoter(replicas: readonly ReplicaView[]): ReplicaView {
   return voter;
 }
 
-/** Its topology would undo each demotion. Release 0.1.0 reveals such a cluster only by this error. */
+/** Its topology would undo each demotion. Release 0.1.0 reveals such a cluster only this way. */
 function explainFormedCluster(error: unknown): never {
   if (!(error instanceof CodedError && error.message.includes('a formed cluster'))) throw error;
   throw new CodedError('conflict', 'set voters: 1 in its topology until this cluster is upgraded');
