@@ -197,7 +197,7 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // The review after a restore compares what the sites export.
   recovery: ['artifacts', 'backups', 'telemetry'],
   tasks: ['artifacts'],
-  upgrades: ['artifacts'],
+  upgrades: ['artifacts', 'recovery'],
 };
 
 /** Packages that the core of one feature may use. They must be as pure as the core itself. */

@@ -122,6 +122,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createUpgradeApi({
       send: fail,
       carryOut: fail,
+      relay: fail,
       expectRestart: () => Promise.resolve(),
       allowPackage: () => undefined,
       ...options.upgrades,

@@ -22,8 +22,8 @@ import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../c
 const POLL = { isPoll: true, waitMs: 30_000 } as const;
 
 /**
- * The record of former voters is the labels of a role that nobody has. Release 0.1.0 has no better
- * place that is as well protected: whoever writes the record can get the CA key for a learner.
+ * Former voters are recorded as the labels of an unbound role. Release 0.1.0 has no other place
+ * that is as well protected, and a forged record would give a learner the CA key.
  */
 const FORMER_VOTERS = 'voters-before-upgrade';
 const FORMER_VOTERS_PATH = `/v1/roles/${FORMER_VOTERS}`;

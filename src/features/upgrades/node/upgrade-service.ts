@@ -12,6 +12,7 @@ import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestra
 import { callNode } from '../../../io/node-client.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { findMachineHold } from '../../../services/maintenance/core/machine-hold.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
@@ -28,6 +29,7 @@ import { upgradesInProcess } from './up.ts';
 
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
+  readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'otherVoters' | 'replicaNamed'>;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf' | 'viewContext'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'files'>;
