@@ -11,8 +11,9 @@
  *    only while the old version has added nothing to that log.
  *  - conversion/survives-power-cut: Each step is durable before the next one begins, and a start
  *    repeats the step that was interrupted.
- *  - conversion/one-replica: The log of a group is refused. Its replicas have their snapshots at
- *    different entries, so each would arrive at another state.
+ *  - conversion/one-replica: Only the log of a group's only voter is kept. Replicas have their
+ *    snapshots at different entries, so each would arrive at another state. Any other replica
+ *    starts as a learner, and only in a trial, which passes once the voter has sent its log.
  */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
@@ -34,6 +35,7 @@ import { jsonTexts } from '../core/base/json-texts.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { isOnlyVoter, type Replica } from '../core/raft/membership.ts';
 import { piecesOf, type SnapshotMetadata } from '../core/raft/messages.ts';
 import { sha256 } from '../drivers/sha256.ts';
 import { syncFolder } from '../io/replace-file.ts';
@@ -52,6 +54,10 @@ const DRAFT_FOLDER = `${MIGRATION_FOLDER}.new`;
 /** Names the replica and the last entry of the log from which the copy was made. */
 const SOURCE_FILE = 'source';
 const SOURCE_BYTES = 256;
+
+const USE_UPGRADE = 'install the previous version again, and run tendril upgrade';
+const REMOVE_OTHERS =
+  'with the previous version, remove all replicas but one; upgrade it; then let the others join again';
 
 interface MigrationComponents {
   readonly clock: Clock;
@@ -79,9 +85,9 @@ export async function migrateDirectory(
     if (migration === 'due') {
       if (format === IMPORTED_FORMAT) {
         const { prepareImport } = await import('./format-2-directory.ts');
-        const prepareLog = (convert: ConvertLog) => log.prepare(convert, { mayReuse: false });
+        const prepareLog = (convert: ConvertLog) => log.prepare(convert, { isOnTrial, isImport: true });
         await prepareImport(components.logger, { path, profile, isOnTrial, prepareLog });
-      } else await log.prepare(convertFormat4, { mayReuse: !isOnTrial });
+      } else await log.prepare(convertFormat4, { isOnTrial, isImport: false });
       if (isOnTrial) return;
       await writeFormat(path, { isMigrating: true });
       components.logger.debug({}, 'migration: the previous version no longer starts');
@@ -100,7 +106,14 @@ type ConvertLog = (log: LogContent) => OrchestratorState;
 const convertFormat4: ConvertLog = ({ entries, snapshot }) =>
   convertState(JSON.parse(snapshot ?? 'null'), entries, sha256);
 
-type OldLog = LogContent & Omit<SnapshotMetadata, 'bytes'>;
+interface Preparation {
+  readonly isOnTrial: boolean;
+  /** The log has format 2, whose replicas cannot follow a converted voter. */
+  readonly isImport: boolean;
+}
+
+type LogHead = Omit<SnapshotMetadata, 'bytes'>;
+type OldLog = LogContent & LogHead;
 
 class LogMigration {
   readonly #components: MigrationComponents;
@@ -117,18 +130,24 @@ class LogMigration {
     this.#draft = join(home, DRAFT_FOLDER);
   }
 
-  /** Leaves a current copy, or none if there is no log. `mayReuse` keeps the work of a trial. */
-  async prepare(convert: ConvertLog, { mayReuse }: { readonly mayReuse: boolean }): Promise<void> {
+  /** Leaves a current copy, or none if there is no log. */
+  async prepare(convert: ConvertLog, { isImport, isOnTrial }: Preparation): Promise<void> {
+    const { uid } = this.#profile;
     const old = await this.#readOld();
-    const source = `${this.#profile.uid} ${old?.index}\n`;
+    const isFollower = old !== null && !isOnlyVoter(old.membership, uid);
+    const source = `${uid} ${old?.index}\n`;
     const copied = await readWhole(join(this.#copy, SOURCE_FILE), SOURCE_BYTES);
+    // A follower continues even after a failed trial, because it has acknowledged entries.
+    const mayReuse = !isImport && (isFollower || !isOnTrial);
     if (mayReuse && copied && Buffer.from(copied).toString() === source) return;
     await this.#discardCopy();
     if (!old) return;
     const state = convert(old);
-    this.#refuseGroup([...old.membership, ...state.replicas.values()]);
+    if (this.#etcd || isImport)
+      this.#refuseGroup([...old.membership, ...state.replicas.values()], REMOVE_OTHERS);
+    if (isFollower && !isOnTrial) this.#refuseGroup(old.membership, USE_UPGRADE);
     await makePrivateDirectory(this.#draft);
-    await writeLog(join(this.#draft, 'log'), old, state);
+    await writeLog(join(this.#draft, 'log'), isFollower ? headOfLearner(old, uid) : old, state);
     this.#done('wrote the converted log');
     await writeWhole(this.#draft, SOURCE_FILE, Buffer.from(source));
     await this.#move(this.#draft, this.#copy);
@@ -177,25 +196,22 @@ class LogMigration {
     }
     if (old?.index) return old;
     // A replica that has only just joined would receive the log of its group.
-    if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile));
+    if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile), REMOVE_OTHERS);
     return null;
   }
 
-  #refuseGroup(replicas: readonly { readonly id: string; readonly name: string }[]): void {
+  #refuseGroup(
+    replicas: readonly { readonly id: string; readonly name: string }[],
+    remedy: string,
+  ): void {
     const others = new Set(
       replicas.flatMap(({ id, name }) => (id === this.#profile.uid ? [] : name)),
     );
     if (others.size === 0) return;
     throw new CodedError(
       'data_dir_format',
-      `${this.#home} has an earlier format, which only a single replica can convert, but its group also has ${[...others].join(', ')}`,
-      [
-        {
-          field: '',
-          message:
-            'with the previous version, remove all replicas but one; upgrade it; then let the others join again',
-        },
-      ],
+      `${this.#home} has an earlier format, which this replica cannot convert, because its group also has ${[...others].join(', ')}`,
+      [{ field: '', message: remedy }],
     );
   }
 
@@ -224,9 +240,21 @@ class LogMigration {
   }
 }
 
+/**
+ * Places a snapshot before any entry that the voter still has, so that the voter sends its own.
+ * Until then, the replica has its former state, and so keeps its files and recognises its peers.
+ */
+function headOfLearner({ membership }: LogHead, uid: string): LogHead {
+  const demote = (one: Replica): Replica => (one.id === uid ? { ...one, role: 'learner' } : one);
+  return { index: 1, term: 1, membership: membership.map(demote) };
+}
+
 /** Writes a log that consists of a snapshot, the way a follower receives one. */
-async function writeLog(folder: string, old: OldLog, state: OrchestratorState): Promise<void> {
-  const { index, membership, term } = old;
+async function writeLog(
+  folder: string,
+  { index, membership, term }: LogHead,
+  state: OrchestratorState,
+): Promise<void> {
   const content = Buffer.from(serialise(state));
   const head = { index, term, membership, bytes: content.length };
   const storage = new LevelRaftStorage(folder);
