@@ -337,6 +337,11 @@ export interface Runtime {
    * human-readable form such as `http (tcp/31234)`.
    */
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]>;
+  /**
+   * Returns the `ports` that accept connections from outside a container, without connecting to
+   * them. Null if they cannot be seen.
+   */
+  openPorts?(id: string, ports: readonly PortSpec[]): Promise<readonly PortSpec[] | null>;
   /** Returns the result of `health.engine`. Rejects if the instance is not running. */
   engineHealth?(id: string): Promise<EngineHealth>;
   /**

@@ -393,6 +393,13 @@ export class SimulatedRuntime implements Runtime {
     return this.#host.isAnswering(id) ? [] : ports.map(({ name }) => name);
   }
 
+  /** The variable `OPENS`, such as `80,443`, limits the ports that a program opens. */
+  async openPorts(id: string, ports: readonly PortSpec[]): Promise<readonly PortSpec[]> {
+    const opened = this.#host.instances.get(id)?.assignment.spec.env.OPENS?.split(',');
+    if (!this.#host.isAnswering(id)) return [];
+    return ports.filter(({ containerPort }) => opened?.includes(`${containerPort}`) ?? true);
+  }
+
   async listeningProcess(id: string): Promise<ListeningProcess | null> {
     const instance = this.#host.instances.get(id);
     if (!instance?.isRunning) return null;

@@ -1,8 +1,10 @@
 /** Simulated one-box sites that run the application `shop`, for tests and benchmarks of waves. */
+
 import { assert, must } from '../../src/core/base/assert.ts';
 import { kindNamed } from '../../src/core/kinds/registry.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { regionOfSite } from '../../src/core/model/sites/site-path.ts';
+import type { RuntimeName } from '../../src/core/model/spec/service.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { findRollout } from '../../src/services/waves/core/records.ts';
@@ -30,6 +32,8 @@ export class WaveFleet extends Scenario {
   /** The sites that have ever started each version. */
   readonly #started = new Map<string, Set<string>>();
 
+  #runtime: RuntimeName = 'process';
+
   /** Each path gets one node and the label `name`. `root` stands for the root's own node. */
   static async start(paths: readonly string[], common: object, hasSnapshots = false) {
     const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true } as const;
@@ -37,6 +41,7 @@ export class WaveFleet extends Scenario {
     const fleet = new WaveFleet(
       new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }),
     );
+    if ('image' in common) fleet.#runtime = 'container';
     for (const path of paths) fleet.#addBox(path);
     await fleet.world.boot();
     for (const path of paths) await fleet.declare(path);
@@ -57,7 +62,8 @@ export class WaveFleet extends Scenario {
     const memoryBytes = path.endsWith('small') ? 2 ** 29 : 2 ** 31;
     const total = { cpuMilli: 2_000, memoryBytes, diskBytes: 2 ** 33 };
     const labels = { floor: path.endsWith('upstairs') ? '1' : '0' };
-    return this.world.addNode(this.#cluster(path), 'box', { total, labels, architecture: 'amd64' });
+    const box = { total, labels, architecture: 'amd64', runtimes: [this.#runtime] } as const;
+    return this.world.addNode(this.#cluster(path), 'box', box);
   }
 
   async join(path: string): Promise<void> {
@@ -93,7 +99,7 @@ export class WaveFleet extends Scenario {
     seconds = 15,
     names = ['db', 'till'],
   ): Promise<void> {
-    const volumes = [{ name: 'data', path: 'data' }];
+    const volumes = [{ name: 'data', path: this.#runtime === 'container' ? '/data' : 'data' }];
     const members = names.map((name) => {
       const VERSION = typeof version === 'string' ? version : version[name];
       const env = { VERSION, KEY: `\${site.values.KEY}` };

@@ -53,6 +53,7 @@ import {
   isHere,
   type ListeningPorts,
   listeningProcessOf,
+  openPortsOf,
 } from '../shared/containers/listening-ports.ts';
 import { MountedFiles } from '../shared/containers/mounted-files.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
@@ -327,6 +328,13 @@ export class ContainerRuntime implements Runtime {
     await this.#findProcess(instance);
     this.#isEngineLocal ||= isHere(instance);
     return await closedPortsOf(instance, ports, this.#listeningPorts, this.#isEngineLocal);
+  }
+
+  async openPorts(id: string, ports: readonly PortSpec[]) {
+    const instance = this.#instances.get(id);
+    if (instance?.phase !== 'running') return null;
+    await this.#findProcess(instance);
+    return await openPortsOf(instance, ports, this.#listeningPorts);
   }
 
   async engineHealth(id: string) {

@@ -29,6 +29,7 @@ import {
   isHere,
   listeningProcessOf,
   type MainProcess,
+  openPortsOf,
 } from '../shared/containers/listening-ports.ts';
 import { MountedFiles } from '../shared/containers/mounted-files.ts';
 import { DiskReserve } from '../shared/disk-reserve.ts';
@@ -196,6 +197,10 @@ export class OciContainers {
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
     this.#require(id);
     return closedPortsOf(this.#mainOf(id), ports, this.#components.listeningPorts, true);
+  }
+
+  openPorts(id: string, ports: readonly PortSpec[]) {
+    return openPortsOf(this.#mainOf(id), ports, this.#components.listeningPorts);
   }
 
   listeningProcess(id: string, ports: readonly PortSpec[]) {

@@ -80,6 +80,10 @@ class OciRuntime extends Supervisor implements Runtime {
     return (await this.#load()).closedPorts(id, ports);
   }
 
+  async openPorts(id: string, ports: readonly PortSpec[]) {
+    return (await this.#load()).openPorts(id, ports);
+  }
+
   async engineHealth(id: string) {
     return (await this.#load()).healthOf(id);
   }

@@ -113,8 +113,10 @@ export type AgentInput =
       readonly outcome: 'passed' | 'failed' | 'unknown';
       readonly problem: string;
       readonly output?: string | undefined;
-      /** Set if the container has no check, so that the result cannot change. */
-      readonly isLast?: true;
+      /** Set if the container has no check, so that the result is about `requiredPorts`. */
+      readonly hasNoCheck?: true;
+      /** The container's open ports, if the check has read them. */
+      readonly openPorts?: readonly string[] | undefined;
     }
   /** `isInterrupted` means that something other than the program itself may have ended it. */
   | {
@@ -227,13 +229,14 @@ export type AgentEffect =
     }
   /**
    * Runs one health check. If the spec has no readiness check, `readiness` reads the result
-   * of `health.engine`, or else tests whether the program listens on all of its TCP ports.
+   * of `health.engine`, or else tests whether the program listens on all of its TCP ports. `ports`
+   * only reads which ports of a container are open.
    */
   | {
       readonly type: 'checkHealth';
       readonly assignment: Assignment;
       readonly endpoints: readonly Endpoint[];
-      readonly kind: CheckKind;
+      readonly kind: CheckKind | 'ports';
       readonly request: number;
       readonly withOutput: boolean;
     }

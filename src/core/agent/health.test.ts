@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { CheckKind } from '../model/spec/health.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
 import { assignment, TestNode } from './testing.ts';
 
@@ -19,11 +18,11 @@ interface Answer {
 }
 
 /** What the program answers to a check at this time since its start; null: never anything. */
-type Program = (kind: CheckKind, atMs: number) => Answer | null;
+type Program = (kind: Check['kind'], atMs: number) => Answer | null;
 
 const PASS: Answer = { outcome: 'passed' };
 const FAIL: Answer = { outcome: 'failed' };
-const passes = (...kinds: readonly CheckKind[]): Program => {
+const passes = (...kinds: readonly Check['kind'][]): Program => {
   return (kind) => (kinds.includes(kind) ? PASS : FAIL);
 };
 
@@ -283,4 +282,28 @@ test('the first time that an instance is ready is noted for the next start of te
 test('an instance without checks wakes the node for nothing', () => {
   const { node } = new CheckedInstance({}, passes('readiness')).run(1);
   expect(node.core.nextWakeMs()).toBe(Number.POSITIVE_INFINITY);
+});
+
+test('the ports of a container are watched ever more rarely, and only until the deadline', () => {
+  const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
+  const ports = [{ containerPort: 80 }, { name: 'tls', containerPort: 443 }];
+  node.connect();
+  node.want([assignment(ID, { runtime: 'container', image: 'x', ports, health: { engine: {} } })]);
+  node.started(ID);
+  const countChecks = (seconds: number) => {
+    let count = 0;
+    for (let step = 0; step < seconds * 10; step++) {
+      node.clearEffects();
+      node.pass(100);
+      for (const { request } of node.effectsOf('checkHealth') as Check[]) {
+        const result = { outcome: 'passed', problem: '', hasNoCheck: true } as const;
+        node.step({ type: 'healthChecked', id: ID, request, ...result, openPorts: ['80'] });
+        count += 1;
+      }
+    }
+    return count;
+  };
+  expect(countChecks(301)).toBeLessThan(40);
+  expect(countChecks(600)).toBe(0);
+  expect(node.core.reports.get(ID)).toMatchObject({ state: 'RUNNING', openPorts: ['80'] });
 });

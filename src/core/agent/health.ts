@@ -14,18 +14,22 @@
  * them, and other services are ready immediately. Neither is checked again.
  *
  * With `health.engine`, the container engine runs the check and counts its failures. The readiness
- * check then only reads the engine's result.
+ * check then only reads the engine's result or, if the container has no check, tests the
+ * assignment's `requiredPorts`. To know those for the next version, the node watches which ports
+ * the container opens within `update.deadline` of its start (trial-ports.ts).
  */
 import type { Random } from '../base/prng.ts';
 import { type Endpoint, reasonWithOutput, reportedReason } from '../model/messages/messages.ts';
-import type { CheckKind } from '../model/spec/health.ts';
+import { type CheckKind, portKeyOf } from '../model/spec/health.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import type { AgentInput, EmitEffect } from './contract.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
+type RepeatedKind = CheckKind | 'ports';
+
 /** One of the checks of an instance whose process is running. */
 interface RepeatedCheck {
-  readonly kind: CheckKind;
+  readonly kind: RepeatedKind;
   readonly sinceMs: number;
   /**
    * Whether this check decides when the instance first becomes ready. Until then it repeats in
@@ -116,7 +120,8 @@ export class HealthChecks {
       check.request = request;
       check.nextAtMs =
         nowMs + (declaredCheck(assignment.spec, kind)?.interval ?? FIRST_PAUSE_MAX_MS);
-      const withOutput = isDecisive(check, instance) || isOutputDue(instance, nowMs);
+      const withOutput =
+        kind !== 'ports' && (isDecisive(check, instance) || isOutputDue(instance, nowMs));
       if (withOutput) health.nextOutputMs = nowMs + OUTPUT_EACH_MS;
       const { endpoints } = health;
       this.#emit({ type: 'checkHealth', assignment, endpoints, kind, request, withOutput });
@@ -136,9 +141,10 @@ export class HealthChecks {
    */
   checked(
     instance: InstanceOnNode,
-    { request, outcome, problem, output, isLast }: Extract<AgentInput, { type: 'healthChecked' }>,
+    result: Extract<AgentInput, { type: 'healthChecked' }>,
     nowMs: number,
   ): string | null {
+    const { hasNoCheck, openPorts, outcome, output, problem, request } = result;
     const { health } = instance;
     const check = health?.checks.find((one) => one.request === request);
     if (health === null || check === undefined) return null;
@@ -149,11 +155,21 @@ export class HealthChecks {
       check.nextAtMs = nowMs;
       return null;
     }
+    if (openPorts) instance.reportOpenPorts(openPorts);
+    if (check.kind === 'ports') {
+      const { deadline } = instance.assignment.spec.update;
+      const leftMs = check.sinceMs + deadline - nowMs;
+      check.nextAtMs = nowMs + firstPauseMs(nowMs - check.sinceMs, leftMs);
+      if (leftMs <= 0 || !hasUnseenPort(instance))
+        health.checks = health.checks.filter((one) => one !== check);
+      return null;
+    }
     if (outcome === 'passed') {
       check.failures = 0;
       if (check.kind === 'readiness') health.isUnhealthy = false;
       this.#passed(instance, check, nowMs);
-      if (isLast) health.checks = health.checks.filter(({ kind }) => kind !== check.kind);
+      if (hasNoCheck && !instance.assignment.requiredPorts)
+        health.checks = health.checks.filter(({ kind }) => kind !== check.kind);
       return null;
     }
     if (outcome === 'failed') check.failures += 1;
@@ -166,7 +182,7 @@ export class HealthChecks {
     );
     const hasFailed = declared !== undefined && check.failures >= declared.threshold;
     if (check.kind !== 'readiness' && hasFailed) return reason;
-    if (check.kind === 'readiness') health.isUnhealthy = hasFailed;
+    if (check.kind === 'readiness') health.isUnhealthy = hasFailed && !hasNoCheck;
     if (check.kind !== 'liveness') this.#notReady(instance, check, reason, hasFailed, nowMs);
     return null;
   }
@@ -189,6 +205,8 @@ export class HealthChecks {
       (isStarting && hasTcpPort(assignment.spec));
     const first = { ...newCheck('readiness', FIRST_CHECK_MS, nowMs), isFirst: true };
     health.checks = [...this.#repeated(instance, 'liveness', nowMs), ...(isChecked ? [first] : [])];
+    if (assignment.spec.health.engine && hasUnseenPort(instance))
+      health.checks = [...health.checks, newCheck('ports', FIRST_CHECK_MS, nowMs)];
     if (isStarting && !isChecked) this.#becomeReady(instance, nowMs);
   }
 
@@ -243,12 +261,13 @@ export class HealthChecks {
 
 function declaredCheck(
   { health }: ServiceSpec,
-  kind: CheckKind,
+  kind: RepeatedKind,
 ): { readonly interval: number; readonly threshold: number } | undefined {
+  if (kind === 'ports') return undefined;
   return kind === 'readiness' && health.engine ? ENGINE_CHECK : health[kind];
 }
 
-function newCheck(kind: CheckKind, pauseMs: number, nowMs: number): RepeatedCheck {
+function newCheck(kind: RepeatedKind, pauseMs: number, nowMs: number): RepeatedCheck {
   const nextAtMs = nowMs + pauseMs;
   return {
     kind,
@@ -269,13 +288,19 @@ export function connectingChecksUnderWay({ assignment, health }: InstanceOnNode)
 }
 
 /** Whether this check may connect to the instance. A command check is assumed to do so. */
-function isConnecting({ health }: ServiceSpec, kind: CheckKind): boolean {
-  const check = health[kind];
+function isConnecting({ health }: ServiceSpec, kind: RepeatedKind): boolean {
+  const check = kind === 'ports' ? undefined : health[kind];
   return check?.http !== undefined || check?.command !== undefined;
 }
 
 function hasTcpPort({ ports }: ServiceSpec): boolean {
   return ports.some(({ protocol }) => protocol === 'tcp');
+}
+
+function hasUnseenPort({ assignment, report }: InstanceOnNode): boolean {
+  return assignment.spec.ports.some(
+    (port) => port.protocol === 'tcp' && !report.openPorts?.includes(portKeyOf(port)),
+  );
 }
 
 /**
@@ -289,6 +314,7 @@ function firstPauseMs(checkedForMs: number, maxMs: number): number {
 /** Whether one more failure restarts the instance or makes it unready. */
 function isDecisive({ failures, kind }: RepeatedCheck, instance: InstanceOnNode): boolean {
   const { assignment, isReady } = instance;
+  if (kind === 'ports') return false;
   return (
     (isReady || kind !== 'readiness') && failures + 1 === assignment.spec.health[kind]?.threshold
   );

@@ -305,6 +305,13 @@ export class InstanceOnNode {
     this.#report = { ...this.#report, usage, reason };
   }
 
+  /** Adds to the ports that the program has opened at any of its starts. */
+  reportOpenPorts(ports: readonly string[]): void {
+    const known = this.#report.openPorts ?? [];
+    const added = ports.filter((port) => !known.includes(port));
+    if (added.length > 0) this.#report = { ...this.#report, openPorts: [...known, ...added] };
+  }
+
   reportLoad(load: InstanceLoad | undefined): void {
     this.#report = { ...this.#report, load };
   }

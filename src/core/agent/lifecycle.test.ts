@@ -368,7 +368,7 @@ describe('health.engine', () => {
   test('a container without a check is not asked again', () => {
     const node = LifecycleNode.with(instance('db-1', CHECKED));
     node.started('db-1');
-    node.check('db-1', { isLast: true });
+    node.check('db-1', { hasNoCheck: true });
     node.pass(60_000);
     expect([node.stateOf('db-1'), node.effectsOf('checkHealth').length]).toEqual(['RUNNING', 1]);
   });

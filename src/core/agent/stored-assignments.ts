@@ -5,7 +5,7 @@ import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
-import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
+import { type Assignment, portKeysSchema, serviceStopSchema } from '../model/messages/messages.ts';
 import { closeLockSchema } from '../model/messages/update-locks.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
@@ -57,6 +57,7 @@ const storedAssignmentsList = z.array(
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     isFallback: z.optional(z.literal(true)),
+    requiredPorts: z.optional(portKeysSchema),
     knownVolumes: z.optional(knownVolumesSchema),
     backup: z.optional(backupOrdersSchema),
     closeLock: z.optional(closeLockSchema),
@@ -95,6 +96,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     knownVolumes,
     migration,
     replaces,
+    requiredPorts,
     service,
     spec,
     stop,
@@ -109,6 +111,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     displaces,
     isRollback,
     isFallback,
+    requiredPorts,
     closeLock,
     knownVolumes,
     backup,

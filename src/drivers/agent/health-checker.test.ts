@@ -58,7 +58,7 @@ async function check(
 }
 
 test.each([
-  ['none', { outcome: 'passed', isLast: true }],
+  ['none', { outcome: 'passed', hasNoCheck: true }],
   ['starting', { outcome: 'unknown' }],
   ['unhealthy', { outcome: 'failed', problem: expect.stringMatching(/^unhealthy: no (?!tiger)/) }],
 ] as const)('health.engine with the status %s ignores closed ports', async (status, expected) => {

@@ -3,13 +3,15 @@
  * that says nothing about the instance: a restart of the Docker engine must not restart its
  * containers.
  */
+
 import { sleep } from '../../async/sleep.ts';
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
 import { must } from '../../core/base/assert.ts';
 import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { checkedPort, type HealthCheckSpec } from '../../core/model/spec/health.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
+import { checkedPort, type HealthCheckSpec, portKeyOf } from '../../core/model/spec/health.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { HttpProbe } from '../../ports/http-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -23,7 +25,7 @@ import { OutputTail } from './output-tail.ts';
 type CheckRequest = Extract<AgentEffect, { type: 'checkHealth' }>;
 type CheckResult = Pick<
   Extract<AgentInput, { type: 'healthChecked' }>,
-  'outcome' | 'problem' | 'isLast'
+  'outcome' | 'problem' | 'hasNoCheck' | 'openPorts'
 >;
 
 const PASSED: CheckResult = { outcome: 'passed', problem: '' };
@@ -52,10 +54,12 @@ export class HealthChecker {
     const { assignment, kind, request, withOutput } = effect;
     const { id, spec } = assignment;
     const runtime = this.#components.runtimes.get(spec.runtime);
-    const check = spec.health[kind];
-    const result = await this.#guarded(id, () => {
+    const result = await this.#guarded(id, async () => {
+      if (kind === 'ports')
+        return { ...PASSED, openPorts: await readOpenPorts(runtime, assignment) };
+      const check = spec.health[kind];
       if (check) return this.#check(check, runtime, effect);
-      if (spec.health.engine) return this.#readEngineHealth(runtime, id);
+      if (spec.health.engine) return this.#readEngineHealth(runtime, assignment);
       const ports = spec.ports.filter(({ protocol }) => protocol === 'tcp');
       return listens(runtime, id, ports);
     });
@@ -112,9 +116,11 @@ export class HealthChecker {
     }
   }
 
-  async #readEngineHealth(runtime: Runtime, id: string): Promise<CheckResult> {
+  async #readEngineHealth(runtime: Runtime, assignment: Assignment): Promise<CheckResult> {
+    const { id } = assignment;
     const health = await runtime.engineHealth?.(id);
-    if (health === undefined || health.status === 'none') return { ...PASSED, isLast: true };
+    if (health === undefined || health.status === 'none')
+      return { ...(await checkRequiredPorts(runtime, assignment)), hasNoCheck: true };
     if (health.status === 'healthy') return PASSED;
     if (health.status === 'starting')
       return { outcome: 'unknown', problem: 'its health check has not passed yet' };
@@ -181,6 +187,22 @@ async function listens(
 ): Promise<CheckResult> {
   const closed = await runtime.closedPorts(id, ports);
   return closed.length === 0 ? PASSED : failed(`nothing listens on port ${closed.join(', ')}`);
+}
+
+async function readOpenPorts(runtime: Runtime, { id, spec }: Assignment) {
+  const ports = spec.ports.filter(({ protocol }) => protocol === 'tcp');
+  const open = await runtime.openPorts?.(id, ports);
+  return open ? [...new Set(open.map(portKeyOf))] : undefined;
+}
+
+async function checkRequiredPorts(runtime: Runtime, assignment: Assignment): Promise<CheckResult> {
+  if (!assignment.requiredPorts) return PASSED;
+  const openPorts = await readOpenPorts(runtime, assignment);
+  if (!openPorts) return { outcome: 'unknown', problem: 'its ports cannot be checked' };
+  const closed = assignment.requiredPorts.filter((port) => !openPorts.includes(port));
+  if (closed.length === 0) return { ...PASSED, openPorts };
+  const problem = `port ${closed.join(', ')} refuses connections, but accepted them under the last good release`;
+  return { ...failed(problem), openPorts };
 }
 
 function failed(problem: string): CheckResult {

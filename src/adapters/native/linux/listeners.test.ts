@@ -31,6 +31,20 @@ it('finds programs that listen after the call, and shares one read among simulta
   expect(rests).toBeLessThanOrEqual(6);
 });
 
+it.each([
+  ['127.0.0.1', false],
+  ['::1', false],
+  ['::ffff:127.0.0.1', false],
+  ['0.0.0.0', true],
+  ['::', true],
+])('tells whether others can reach a port on %s', async (host, isReachable) => {
+  const [server, port] = [createServer(), await freePort()];
+  await new Promise<void>((resolve) => server.listen(port, host, resolve));
+  const ports = await new Listeners(clock).portsOf(process.pid);
+  await new Promise((resolve) => server.close(resolve));
+  expect(ports?.get(port)).toBe(isReachable);
+});
+
 it('reads again if the process of another request has ended meanwhile', async () => {
   let elapsedMs = 0;
   let isOtherRunning = true;

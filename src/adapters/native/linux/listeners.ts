@@ -16,12 +16,15 @@ import type { Clock } from '../../../ports/clock.ts';
  * rem_address  st tx_queue:rx_queue tr:tm->when retrnsmt  uid` (proc(5)).
  */
 const LISTENING =
-  /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A [0-9A-F]+:[0-9A-F]+ [0-9A-F]+:[0-9A-F]+ [0-9A-F]+ +(\d+) /gm;
+  /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A [0-9A-F]+:[0-9A-F]+ [0-9A-F]+:[0-9A-F]+ [0-9A-F]+ +(\d+) /gm;
+/** 127.0.0.0/8, also mapped to IPv6, and ::1. The tables print each 32-bit word little-endian. */
+const LOOPBACK = /^(?:(?:0{16}FFFF0000)?[0-9A-F]{6}7F|0{24}01000000)$/;
 const REST_PER_READ = 9;
 
 interface Listener {
   readonly port: number;
   readonly uid: number;
+  readonly isLoopback: boolean;
 }
 
 interface SharedRead {
@@ -44,19 +47,24 @@ export class Listeners {
    * The listening ports in the process's network namespace, over IPv4 and IPv6, as of some time
    * after the call. Null if they cannot be read. With `uid`, returns only the ports on which that
    * user listens. Root's ports are then excluded, because an instance with its own user id gets no
-   * socket from root, and other services of the machine listen as root.
+   * socket from root, and other services of the machine listen as root. The value of a port is
+   * false if it is open only on a loopback address.
    */
-  async portsOf(pid: number, uid: number | null = null): Promise<ReadonlySet<number> | null> {
+  async portsOf(
+    pid: number,
+    uid: number | null = null,
+  ): Promise<ReadonlyMap<number, boolean> | null> {
     const namespace = namespaceOf(pid);
     if (namespace === null) return null;
     const next = this.#next.get(namespace) ?? this.#startRead(namespace, pid);
     const listeners = await next.listeners;
     // The shared read used another request's process, which exited before its tables were read.
     if (listeners === null && next.pid !== pid) return this.portsOf(pid, uid);
-    return (
-      listeners &&
-      new Set(listeners.filter((one) => uid === null || one.uid === uid).map(({ port }) => port))
-    );
+    if (listeners === null) return null;
+    const ports = new Map<number, boolean>();
+    for (const { isLoopback, port, uid: owner } of listeners)
+      if (uid === null || owner === uid) ports.set(port, ports.get(port) || !isLoopback);
+    return ports;
   }
 
   #startRead(namespace: string, pid: number): SharedRead {
@@ -85,9 +93,10 @@ export class Listeners {
     const tables = read.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     if (tables.length === 0) return null;
     return tables.flatMap((table) =>
-      [...table.matchAll(LISTENING)].map(([, port = '', uid]) => ({
+      [...table.matchAll(LISTENING)].map(([, address = '', port = '', uid]) => ({
         port: Number.parseInt(port, 16),
         uid: Number(uid),
+        isLoopback: LOOPBACK.test(address),
       })),
     );
   }

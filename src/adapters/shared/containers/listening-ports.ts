@@ -9,9 +9,9 @@ import type { ListeningProcess } from '../../../ports/runtime.ts';
 
 /**
  * Returns the TCP ports on which programs listen in the network namespace of a process; null when
- * they cannot be read.
+ * they cannot be read. The value of a port is false if it is open only on a loopback address.
  */
-export type ListeningPorts = (pid: number) => Promise<ReadonlySet<number> | null>;
+export type ListeningPorts = (pid: number) => Promise<ReadonlyMap<number, boolean> | null>;
 
 export interface MainProcess {
   /** A part of the path of the container's control group. */
@@ -43,6 +43,16 @@ export async function closedPortsOf(
     const port = portInContainer(main, spec);
     return listening.has(port) ? [] : `${spec.name} (tcp/${port} in the container)`;
   });
+}
+
+/** Returns the ports that accept connections from outside the container, or null if unknown. */
+export async function openPortsOf(
+  main: MainProcess,
+  ports: readonly PortSpec[],
+  listeningPorts: ListeningPorts,
+): Promise<readonly PortSpec[] | null> {
+  const seen = main.pid !== 0 && isHere(main) ? await listeningPorts(main.pid) : null;
+  return seen && ports.filter((spec) => seen.get(portInContainer(main, spec)));
 }
 
 /**

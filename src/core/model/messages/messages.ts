@@ -103,6 +103,11 @@ const preemptionSchema = z.strictObject({
 export type Preemption = z.output<typeof preemptionSchema>;
 
 /** The observed state of an instance, from the child that runs it. */
+/** TCP ports of a container, as `portKeyOf` names them. */
+export const portKeysSchema = z
+  .array(boundedString(63).check(printable))
+  .check(maxItems(limits.ports));
+
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
   state: z.enum(INSTANCE_STATES),
@@ -126,6 +131,8 @@ export const instanceReportSchema = z.strictObject({
   variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. */
   ready: z.optional(z.literal(false)),
+  /** Set by a node for `health.engine`: the ports that it has seen open (trial-ports.ts). */
+  openPorts: z.optional(portKeysSchema),
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
   /** Set by a site while it may not activate the assigned version. No deadline runs meanwhile. */
@@ -294,6 +301,8 @@ export const assignmentSchema = z.strictObject({
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
+  /** For a node: a container without a check is ready only while these ports are open. */
+  requiredPorts: z.optional(portKeysSchema),
   /** For a node: it grants the program no new update lock (ADR 0111). */
   closeLock: z.optional(closeLockSchema),
   /** Set while the service is stopped: the child keeps the instance, but ends its program. */

@@ -101,7 +101,7 @@ export const healthSchema = z.strictObject({
   readiness: z.optional(checkSchema(10_000, 3)),
   /** An instance that fails this check is restarted. */
   liveness: z.optional(checkSchema(10_000, 3)),
-  /** Takes the place of `readiness`. A container without a check is ready as soon as it runs. */
+  /** Takes the place of `readiness`. A container without a check need not open all its ports. */
   engine: z.optional(engineCheckSchema),
 });
 type HealthSpec = z.output<typeof healthSchema>;
@@ -114,6 +114,11 @@ export function checkedPort(
 ): PortSpec | undefined {
   const name = (http ?? tcp)?.port;
   return ports.find((one) => one.protocol === 'tcp' && (name === undefined || one.name === name));
+}
+
+/** Identifies a port across versions, which may rename it or publish it elsewhere. */
+export function portKeyOf({ containerPort, name }: PortSpec): string {
+  return `${containerPort ?? name}`;
 }
 
 /** Finds checks that refer to a port that the service does not have. */

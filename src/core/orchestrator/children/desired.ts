@@ -13,6 +13,7 @@ import { placementHintsOf } from '../../../services/reconcile/core/assignments.t
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { parentVersionOf } from '../../../services/rollouts/core/site-versions.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
+import { requiredPortsOf } from '../../../services/rollouts/core/trial-ports.ts';
 import {
   hasLaterProgram,
   isFallback,
@@ -67,6 +68,8 @@ export function assignmentFor(
   const knownVolumes = knownVolumesOf(state, instance);
   const backup = backupOrdersFor(state, instance);
   const stop = stopOf(service);
+  const isRestored = !isCluster && isRestoring(state, service, instance);
+  const requiredPorts = !isCluster && !isRestored && requiredPortsOf(state, service, instance);
   return {
     id: instance.id,
     service: service.service,
@@ -77,7 +80,8 @@ export function assignmentFor(
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
     ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
-    ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
+    ...(isRestored && { isRollback: true as const }),
+    ...(requiredPorts && { requiredPorts }),
     ...(!isCluster && mayFindNewerData(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(backup && { backup }),

@@ -141,6 +141,8 @@ export type Decision =
   | { readonly do: 'keepBehind'; readonly instance: string }
   /** waves/deselect-last */
   | { readonly do: 'setDeselected'; readonly instance: string; readonly value: boolean }
+  /** Records that the instance's version has opened these ports (trial-ports.ts). */
+  | { readonly do: 'addOpenPorts'; readonly instance: string; readonly ports: readonly string[] }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | {
       readonly do: 'setHalt';

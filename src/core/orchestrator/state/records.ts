@@ -43,6 +43,8 @@ export interface VersionRecord {
   outcome: 'open' | 'worked' | 'failed';
   /** A container of this version has worked on the own nodes, and its image has no `VOLUME`. */
   hasRunWithoutData?: true | undefined;
+  /** The ports that its containers have opened on the own nodes (trial-ports.ts). */
+  openPorts?: readonly string[] | undefined;
   /** For a service of the parent: the number that the parent has given this version. */
   parentVersion?: number | undefined;
   /** For a service of the parent: the parent has returned to this version after a failure. */

@@ -10,6 +10,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { applySwitch } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
+import { endPortTrials } from '../../rollouts/core/trial-ports.ts';
 import {
   applyVerdict,
   currentVersion,
@@ -40,6 +41,7 @@ export function applyVersionDecision(
   const { application, key } = service;
   if (decision.do === 'failVersion') reopenTrial(state, service, atMs, changes);
   if (decision.do === 'completeVersion' && isOnTrial(service)) beginSoak(state, service);
+  if (decision.do === 'completeVersion') endPortTrials(state, decision, changes);
   if (decision.do === 'deleteRemoved') {
     if (isRemoved(service))
       deleteService(state, { type: 'deleteService', name: key }, changes, atMs);

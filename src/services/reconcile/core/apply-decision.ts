@@ -43,6 +43,7 @@ import {
   releaseWaiting,
 } from '../../preemption/core/evictions.ts';
 import { isStaying, priorityOf } from '../../preemption/core/occupants.ts';
+import { addOpenPorts } from '../../rollouts/core/trial-ports.ts';
 import {
   applyUserDecision,
   countAddition,
@@ -83,6 +84,9 @@ export function applyDecision(
       return;
     case 'setDeselected':
       setDeselected(state, decision, changes);
+      return;
+    case 'addOpenPorts':
+      addOpenPorts(state, decision, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);

@@ -72,6 +72,7 @@ import { decidePostponement } from '../../rollouts/core/postponement.ts';
 import { resumeWaiting } from '../../rollouts/core/site-versions.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { recordOpenPorts } from '../../rollouts/core/trial-ports.ts';
 import {
   adoptSameProgram,
   finishReplacements,
@@ -116,6 +117,7 @@ function reconcileGroup(plan: ServicePlan): void {
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
+  recordOpenPorts(plan);
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   if (decideSwitch(plan)) return;

@@ -1,0 +1,70 @@
+/** A Compose service without a health check, on both backends (trial-ports/stay-open). */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startDeployment } from '../../rig/deployment.ts';
+import { startDockerRig } from '../../rig/docker.ts';
+import { inOwnNetwork } from '../../rig/own-network.ts';
+
+const projectOf = (script: string) => ({
+  name: 'shop',
+  services: {
+    till: {
+      image: 'till:1',
+      stop_grace_period: '100ms',
+      ports: ['8443:443', '8080:80'],
+      command: ['sh', '-c', script],
+      'x-tendril': { update: { provenAfter: '3s', deadline: '8s' } },
+    },
+  },
+});
+
+const serve = (text: string, address = '80') =>
+  `echo ${text} >/index.html; exec httpd -f -p ${address} -h /`;
+
+inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
+  test.each(['builtin', 'engine'])('with the backend %s', { timeout: 300_000 }, async (backend) => {
+    const engine = await startDockerRig({ place: { command: [] } });
+    onTestFinished(() => engine.stop());
+    const site = await startDeployment({
+      rootWorks: true,
+      env: { DOCKER_HOST: engine.dockerHost },
+    });
+    onTestFinished(() => site.close());
+    await site.root.stop();
+    await site.root.start(['--containers', backend]);
+    expect((await site.cli('describe', 'node', 'root')).stdout).toMatch(
+      new RegExp(`Containers:? +${backend}`),
+    );
+    await engine.makeBusyboxImage('till:1');
+    expect(await site.cli('image', 'push', 'till:1')).toMatchObject({ exitCode: 0 });
+    const release = async (script: string) => {
+      writeFileSync(join(site.directory, 'compose.yaml'), JSON.stringify(projectOf(script)));
+      const { exitCode, stderr } = await site.cli('apply', '-f', 'compose.yaml', '--wait');
+      return `${exitCode} ${stderr}`;
+    };
+    const untilServes = (text: string) =>
+      site.until(
+        `the till serves ${text}`,
+        () =>
+          fetch('http://127.0.0.1:8080').then(
+            async (response) => (await response.text()).trim() === text,
+            () => false,
+          ),
+        30_000,
+      );
+
+    for (const script of [serve('one'), `sleep 2; ${serve('two')}`]) {
+      expect(await release(script)).toMatch(/^0/);
+      const hasWorked = async () => {
+        const { stdout } = await site.cli('history', 'shop', '-o', 'json');
+        return JSON.parse(stdout).items.at(-1).outcome === 'worked';
+      };
+      await site.until('the release has worked', hasWorked, 30_000);
+    }
+    for (const script of ['exec sleep 1000', serve('hidden', '127.0.0.1:80')]) {
+      expect(await release(script)).toMatch(/^1.*port 80 refuses connections/s);
+      await untilServes('two');
+    }
+  });
+});
