@@ -14,6 +14,7 @@ it.each([
   ['deployments', 7_000_497, 'the checker missed the capacity of a staged instance'],
   ['deployments', 7_100_004, 'the checker refused a rollback that failed in turn'],
   ['deployments', 101_325_264, 'an instance kept a version that its new child never had'],
+  ['deployments', 782_334_129, 'a rollback never reached a drained site'],
   ['shop-rollouts', 216, 'a member that was added again started at all sites at once'],
   ['shop-rollouts', 278, 'the monitor refused a switch inside the window after a reboot'],
   ['shop-machines', 7_000_003, 'the ping of a hung engine woke a process that had ended'],

@@ -33,3 +33,18 @@ describe.each([0, 1])('with %i sites', (clusters) => {
     expect(versionsOf(s)).toEqual(['1']);
   });
 });
+
+test('a rollback reaches a drained site whose instance has nowhere to go', async () => {
+  const scenario = await Scenario.boot({ clusters: 1 }, 1);
+  const { root, world } = scenario;
+  const update = { order: 'stop-first', provenAfter: '2s', deadline: '10s' };
+  await scenario.apply('web', { env: { VERSION: '1' }, update });
+  await world.run(10_000);
+  await scenario.apply('web', { env: { VERSION: '2' }, update });
+  await world.until(() => scenario.versionsByNode().flat().includes('2'), 10_000, 'the switch');
+  await world.submit(root, { type: 'drainChild', child: 'c1', draining: true, isForced: true });
+  await world.submit(root, { type: 'rollbackService', name: 'web' });
+  await world.run(60_000);
+  expect(scenario.versionsByNode()).toEqual([['1']]);
+  await scenario.settled();
+});

@@ -7,6 +7,7 @@ import { regionOfSite } from '../../src/core/model/sites/site-path.ts';
 import type { RuntimeName } from '../../src/core/model/spec/service.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { findRollout } from '../../src/services/waves/core/records.ts';
 import type { RolloutAction } from '../../src/services/waves/core/requests.ts';
 import { rolloutView } from '../../src/services/waves/core/views.ts';
@@ -176,6 +177,11 @@ export class WaveFleet extends Scenario {
 
   get view() {
     return rolloutView(must(findRollout(this.context.state, SHOP), 'a rollout'), this.context);
+  }
+
+  get services() {
+    const { context } = this;
+    return [...context.state.services.values()].map((one) => serviceView(one, context));
   }
 
   get application() {

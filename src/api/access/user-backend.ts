@@ -27,6 +27,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest, ResourceRequest } from '../../core/model/requests.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
+import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
@@ -130,7 +131,7 @@ export class UserBackend implements Omit<Backend, Internal> {
       running: services.reduce((sum, { running }) => sum + running, 0),
       waiting: this.instances().filter(({ child }) => child === null).length,
     };
-    return { ...status, services: services.length, instances };
+    return { ...status, services: services.length, instances, notices: noticesOf(services) };
   }
 
   metrics() {

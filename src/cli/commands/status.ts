@@ -13,12 +13,12 @@ import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
-import { formatFields } from '../output/fields.ts';
+import { formatFields, section } from '../output/fields.ts';
 import { formatJson } from '../output/json.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
 import { readableNamespaces } from '../readable-namespaces.ts';
-import { type Shell, wantsColour } from '../shell.ts';
+import { printable, type Shell, wantsColour } from '../shell.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = program
@@ -118,7 +118,7 @@ export function formatStatus(
     if (namespaces === null) return text;
     return namespaces.length > 0 ? `${text} (in your namespaces)` : 'hidden by your roles';
   };
-  return formatFields([
+  const fields = formatFields([
     ['Orchestrator', `${paint.strong(status.name)} (${wordForUsers(status.level)}), ${server}`],
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
@@ -129,6 +129,15 @@ export function formatStatus(
     ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],
     ['Log', `entry ${status.log.index}, snapshot at ${status.log.snapshotIndex}`],
   ]);
+  return fields + formatNotices(status);
+}
+
+/** The members of an application usually share a notice, which is then shown once. */
+function formatNotices({ notices = [] }: StatusView): string {
+  const lines = [...Map.groupBy(notices, ({ text }) => text)].map(
+    ([text, same]) => `${printable(`${listNames(same.map(({ service }) => service))}: ${text}`)}\n`,
+  );
+  return lines.length > 0 ? section('Stopped or waiting', lines.join('')) : '';
 }
 
 /** The status while there is no leader. */

@@ -21,6 +21,7 @@ import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/s
 import type { AuditFilter, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
 import type { LongList } from '../../core/model/views/long-list.ts';
+import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject, ReadingsView } from '../../core/model/views/readings-view.ts';
 import type { RebalancePlan, RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
@@ -419,6 +420,7 @@ function statusView(
       running,
       waiting: [...state.instances.values()].filter((instance) => instance.child === null).length,
     },
+    notices: noticesOf(services),
     log: driver.core.logPosition,
     group: components.group?.() ?? null,
   };

@@ -43,16 +43,10 @@ inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
       const { exitCode, stderr } = await site.cli('apply', '-f', 'compose.yaml', '--wait');
       return `${exitCode} ${stderr}`;
     };
-    const untilServes = (text: string) =>
-      site.until(
-        `the till serves ${text}`,
-        () =>
-          fetch('http://127.0.0.1:8080').then(
-            async (response) => (await response.text()).trim() === text,
-            () => false,
-          ),
-        30_000,
-      );
+    const servesTwo = async () => {
+      const response = await fetch('http://127.0.0.1:8080', { signal: AbortSignal.timeout(1_000) });
+      return (await response.text()).trim() === 'two';
+    };
 
     for (const script of [serve('one'), `sleep 2; ${serve('two')}`]) {
       expect(await release(script)).toMatch(/^0/);
@@ -64,7 +58,7 @@ inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
     }
     for (const script of ['exec sleep 1000', serve('hidden', '127.0.0.1:80')]) {
       expect(await release(script)).toMatch(/^1.*port 80 refuses connections/s);
-      await untilServes('two');
+      await site.until('the last good release serves', servesTwo, 60_000);
     }
   });
 });

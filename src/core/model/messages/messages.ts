@@ -182,6 +182,8 @@ export const instanceReportSchema = z.strictObject({
    * That says nothing about the version, so a rollout skips the assignment.
    */
   isDeferred: z.optional(z.literal(true)),
+  /** Set by a cluster: the path of a site or node that has gone offline during its switch. */
+  silent: z.optional(boundedString(limits.nodePathLength).check(printable)),
   /** Set by a cluster if a node got a fault after the version on trial had started there. */
   isSuspect: z.optional(z.literal(true)),
   /**
@@ -281,6 +283,8 @@ export const assignmentSchema = z.strictObject({
   activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: which of the sites below it are released or pinned. */
   orders: z.optional(rolloutOrdersSchema),
+  /** For a cluster: when this number rises, it stops waiting for its `silent` sites and nodes. */
+  skips: z.optional(z.int()),
   /** For a cluster: the node to which a user is moving the instance. */
   node: z.optional(nameSchema),
   /** For a cluster: where the users are for whom a self-organising service added the instance. */

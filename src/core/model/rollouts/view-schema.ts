@@ -46,6 +46,8 @@ export const rolloutViewSchema = z.strictObject({
   ]),
   /** One sentence about the state. */
   reason: z.string(),
+  /** The sites that went offline during their switch, and that the rollout waits for. */
+  silentSites: z.optional(z.array(z.string())),
   /** Whether the version ignores maintenance windows, after `--now`. */
   isUrgent: z.optional(z.boolean()),
   startedAtMs: z.number(),

@@ -4,6 +4,7 @@ import * as z from 'zod/mini';
 export const ALERT_TYPES = [
   'ServiceDown', // down or crash-looping
   'UpdateFailed', // rolled back, halted, or kept from a site that lacks a value
+  'UpdateUnconfirmed', // a site has gone silent during its switch
   'TaskFailed',
   'SiteOffline',
   'NodeOffline',

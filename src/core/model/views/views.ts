@@ -65,6 +65,10 @@ export const serviceViewSchema = z.strictObject({
   failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
   /** The child clusters at which an operator has stopped the service. Absent if there are none. */
   stoppedSites: z.optional(z.array(z.string())),
+  /** Who has stopped the service and where, and where a `start` overrides that stop. */
+  stop: z.optional(z.string()),
+  /** Which sites went offline during their switch, and how to continue without them. */
+  silence: z.optional(z.string()),
   /** Whether the service's update is waiting for `tendril rollout promote`. */
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */
@@ -348,6 +352,8 @@ export const statusViewSchema = z.strictObject({
   clusters: z.strictObject({ known: z.int(), connected: z.int() }),
   services: z.int(),
   instances: z.strictObject({ wanted: z.int(), running: z.int(), waiting: z.int() }),
+  /** The services whose release waits for a silent site, and those that an operator has stopped. */
+  notices: z.optional(z.array(z.strictObject({ service: z.string(), text: z.string() }))),
   log: z.strictObject({ index: z.int(), snapshotIndex: z.int() }),
   /**
    * The state of the replica group, or null if the orchestrator does not replicate the log itself.

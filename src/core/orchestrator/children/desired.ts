@@ -159,6 +159,7 @@ function fieldsForCluster(
     version,
     ...(activation && { activation }),
     ...(orders && { orders }),
+    ...(instance.skips && { skips: instance.skips }),
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),

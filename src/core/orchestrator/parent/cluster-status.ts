@@ -14,7 +14,7 @@ import { reportHold } from '../../../services/maintenance/core/hold-reports.ts';
 import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { reportProblem } from '../../../services/reconcile/core/service-health.ts';
-import { reportOfflineTrial } from '../../../services/rollouts/core/offline-slots.ts';
+import { reportSilence } from '../../../services/rollouts/core/silent-sites.ts';
 import { progressOfCopies } from '../../../services/rollouts/core/site-updates.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
 import { reportStop } from '../../../services/rollouts/core/stops.ts';
@@ -73,8 +73,6 @@ export class ClusterStatus {
    * later report.
    */
   readonly #collected = new Set<string>();
-  /** The assignments that keep their slot at the parent, until a deadline that no event marks. */
-  readonly #keepingSlots = new Set<string>();
   #progressAtMs = Number.NEGATIVE_INFINITY;
   /** The version of the desired state when the last status was built. */
   #version = 0;
@@ -207,7 +205,6 @@ export class ClusterStatus {
       for (const id of this.#collected) this.#touched.add(id);
       this.#collected.clear();
     }
-    for (const id of this.#keepingSlots) this.#touched.add(id);
     if (this.#touchedServices.size > 0) this.#touchAssignmentsOfServices(state);
     if (this.#touched.size === 0) return;
     this.#touchSiblings(state);
@@ -257,7 +254,6 @@ export class ClusterStatus {
   #refresh(id: string, context: ViewContext, settled: boolean): void {
     const service = context.state.serviceOfAssignment(id);
     const assignment = service?.assignments?.get(id);
-    this.#keepingSlots.delete(id);
     if (!service || !assignment) {
       if (this.#reports.delete(id)) this.#revision += 1;
       return;
@@ -271,15 +267,13 @@ export class ClusterStatus {
     const report = upwardReport(service, assignment, context, settled && !awaitsNode);
     const usage = clusterUsage(service, id, context, this.#users);
     const readyCopies = copiesForParent(context, id, wantedSpec(service, assignment));
-    const slot = report.isDeferred && reportOfflineTrial(service, copies, context);
-    if (slot) this.#keepingSlots.add(id);
     const fresh = {
       ...report,
       ...(report.state === 'REFUSED' &&
         copies.some(({ lost }) => lost) && { hasLostNode: true as const }),
       ...reportProblem(copies, context),
       ...reportTrial(service, assignment, report, context),
-      ...slot,
+      ...reportSilence(service, copies, report),
       ...reportHold(service, assignment, report, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),

@@ -8,7 +8,6 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
-import { keepsSlotOffline } from '../../../services/rollouts/core/offline-slots.ts';
 import { isUpdatingCopies } from '../../../services/rollouts/core/site-progress.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { type InstanceReport, reportedReason } from '../../model/messages/messages.ts';
@@ -85,10 +84,7 @@ export function stateOfPlaces(
     } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
-  const report = { ...stateOfUnready(first, { active, unready }, isPresent, context), endpoints };
-  // The parent's deadline must not fail a version for the time that an offline site keeps its slot.
-  const isQueued = !isPresent(first) && kept.some((one) => keepsSlotOffline(context, service, one));
-  return isQueued ? { ...report, isQueued } : report;
+  return { ...stateOfUnready(first, { active, unready }, isPresent, context), endpoints };
 }
 
 /** Builds the report for an assignment whose instance `first` has yet to run the version. */

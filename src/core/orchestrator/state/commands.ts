@@ -27,7 +27,7 @@ import type { CleanupStep } from '../children/cleanup.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { EntryPart } from './entry-parts.ts';
-import type { Addition, MigrationTarget, StopReason } from './records.ts';
+import type { Addition, MigrationTarget, StopReason, SwitchRecord } from './records.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
@@ -143,6 +143,13 @@ export type Decision =
   | { readonly do: 'setDeselected'; readonly instance: string; readonly value: boolean }
   /** Records that the instance's version has opened these ports (trial-ports.ts). */
   | { readonly do: 'addOpenPorts'; readonly instance: string; readonly ports: readonly string[] }
+  /** Records the state of the instance's switch, unless `skips` has changed (silent-sites.ts). */
+  | {
+      readonly do: 'setSwitching';
+      readonly instance: string;
+      readonly switching?: SwitchRecord | undefined;
+      readonly skips?: number | undefined;
+    }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | {
       readonly do: 'setHalt';

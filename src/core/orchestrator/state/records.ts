@@ -207,6 +207,8 @@ export interface AssignmentRecord {
   generation?: number | undefined;
   /** See `SentAssignment.activation`. */
   activation?: 'held' | 'now' | undefined;
+  /** See `SentAssignment.skips`. */
+  skips?: number | undefined;
   /** The generation with which an instance was last started for it. */
   startedGeneration?: number | undefined;
   /** How many instances run it. Only a service that scales itself has more than one. */
@@ -402,6 +404,10 @@ export interface InstanceRecord {
   skippedGenerations?: readonly number[] | undefined;
   /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */
   haltReason?: string | undefined;
+  /** Set from the switch to a release until its child reports the outcome (silent-sites.ts). */
+  switching?: SwitchRecord | undefined;
+  /** How often an operator has skipped a silent site at or below the instance's child. */
+  skips?: number | undefined;
   /** What the instance's cluster may do with the version (site-assignments.ts). */
   orders?: RolloutOrders | undefined;
   /** The last generation that the instance's cluster was allowed to activate and has not undone. */
@@ -428,6 +434,13 @@ export interface InstanceRecord {
   /** For an instance that is assigned to a cluster: its last traced change (open-traces.ts). */
   trace?: TraceContext | undefined;
   changedAtMs: number;
+}
+
+export interface SwitchRecord {
+  /** Tells the release from a later one of the same application. Users never see this number. */
+  readonly release: number;
+  /** The path of the child, or of a site or node below it, that has gone offline meanwhile. */
+  readonly silent?: string | undefined;
 }
 
 /** Whether the instance is on either side of a move with data (ADR 0093). */

@@ -51,6 +51,12 @@ const backup = { ...service, kind: 'application', severity: 'warning' } as const
 export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   ServiceDown: { ...service, severity: 'critical', predicate: 'is failing' },
   UpdateFailed: { ...service, severity: 'warning', predicate: 'failed to update' },
+  UpdateUnconfirmed: {
+    ...service,
+    kind: 'application',
+    severity: 'critical',
+    predicate: 'has an unconfirmed release',
+  },
   TaskFailed: { kind: 'task', permission: 'tasks.read', severity: 'warning', predicate: 'failed' },
   SiteOffline: { ...machine, kind: 'site', severity: 'critical', predicate: 'is offline' },
   NodeOffline: { ...machine, kind: 'node', severity: 'critical', predicate: 'is offline' },

@@ -24,6 +24,7 @@ import {
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
+import { explainSilence } from '../../../services/rollouts/core/silent-sites.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
@@ -134,10 +135,21 @@ export class SymptomFinder {
     const { level } = scopeOfName(service.key);
     const id = idOf({ type: 'ServiceDown', name: service.service, level });
     const update = findFailedUpdate(service, views.state.part(AlertTable).problems.has(id), views);
-    return [down, update].flatMap((found) =>
+    const symptoms = [down, update].flatMap((found) =>
       found ? { ...found, name: service.service, level, source: OWN_SOURCE } : [],
     );
+    return [...symptoms, ...findSilence(service, views)];
   }
+}
+
+/** Only the orchestrator that can skip the site raises the alert, once for all members. */
+function findSilence(service: ServiceRecord, { state }: ViewContext): Symptom[] {
+  const reason = service.owner === 'user' ? explainSilence(state, service) : '';
+  if (reason === '') return [];
+  const name = service.application ?? service.key;
+  return [
+    { type: 'UpdateUnconfirmed', name, level: 0, source: OWN_SOURCE, reason, delayMs: DOWN_MS },
+  ];
 }
 
 type Finding = Pick<Symptom, 'type' | 'reason' | 'delayMs'>;

@@ -19,9 +19,10 @@ import { isDeferred } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { withoutHalted } from '../../rollouts/core/halts.ts';
+import { isHeldBySilence } from '../../rollouts/core/silent-sites.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
-import { stopOf } from '../../rollouts/core/stops.ts';
+import { isStoppedEverywhere, stopOf } from '../../rollouts/core/stops.ts';
 import { awaitsSuitableNode } from '../../rollouts/core/unsuitable-nodes.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import { isDeselected } from '../../waves/core/deselected-sites.ts';
@@ -39,7 +40,7 @@ import { isLocalPlace } from './switchover.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides
- * nothing, if a halt, a canary or a placement that selects no site holds one of them back.
+ * nothing, if a halt, a silent site, a canary or an empty placement holds one of them back.
  */
 export function releaseSiblings(plan: ServicePlan, site: string): boolean {
   const { state } = plan.context;
@@ -78,7 +79,7 @@ function isHeldBack(plan: ServicePlan, due: readonly InstanceRecord[]): boolean 
   if (plan.isCanaryWaiting && plan.kept.some((one) => plan.hasCurrentVersion(one))) return true;
   const unhalted = unhaltedByPlan.get(plan) ?? new Set(withoutHalted(plan, plan.kept));
   unhaltedByPlan.set(plan, unhalted);
-  return due.some((one) => !unhalted.has(one));
+  return due.some((one) => !unhalted.has(one) || isHeldBySilence(plan, one));
 }
 
 /** Whether a member without an instance at the site should get one with this release. */
@@ -123,7 +124,8 @@ export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
     // Without data, a service with a fixed count moves away from a lost site.
     const isMoving = place === undefined && one.lost && state.successorOf(one.id) !== null;
     // A stopped member is released at its start, for which only another stopped one waits.
-    const isAwaited = !!sibling && (!stopOf(sibling) || !!stopOf(service));
+    const isAwaited =
+      !!sibling && (!isStoppedEverywhere(plan.context, sibling) || !!stopOf(service));
     return isAtSite && !isMoving && isOutdatedInstance(state, one) && isAwaited;
   });
 }
@@ -174,7 +176,7 @@ function hasDeferredInstance(context: ViewContext, service: ServiceRecord): bool
 }
 
 function isAwaitedMember(context: ViewContext, service: ServiceRecord): boolean {
-  return !stopOf(service) && isUnderWay(context, service);
+  return !isStoppedEverywhere(context, service) && isUnderWay(context, service);
 }
 
 /** Whether the service is being updated, and the parent's deadline limits how long that takes. */

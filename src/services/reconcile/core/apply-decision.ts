@@ -43,6 +43,7 @@ import {
   releaseWaiting,
 } from '../../preemption/core/evictions.ts';
 import { isStaying, priorityOf } from '../../preemption/core/occupants.ts';
+import { setSwitching } from '../../rollouts/core/silent-sites.ts';
 import { addOpenPorts } from '../../rollouts/core/trial-ports.ts';
 import {
   applyUserDecision,
@@ -87,6 +88,9 @@ export function applyDecision(
       return;
     case 'addOpenPorts':
       addOpenPorts(state, decision, changes);
+      return;
+    case 'setSwitching':
+      setSwitching(state, decision, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);

@@ -27,6 +27,7 @@ import {
   pendingMembersOf,
   setPendingAside,
 } from '../../maintenance/core/switches.ts';
+import { skipSilent } from '../../rollouts/core/silent-sites.ts';
 import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
 import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
@@ -194,6 +195,9 @@ function storeAssignment(
   assignment.isStaging = isStaging;
   assignment.activation = sent.activation;
   if (sent.activation === 'held' || sent.orders?.waves) service.mayBeHeld = true;
+  if ((sent.skips ?? 0) > (assignment.skips ?? 0))
+    skipSilent(state, state.instancesOfAssignment(id), changes);
+  assignment.skips = sent.skips;
   assignment.node = node;
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;

@@ -69,6 +69,7 @@ import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
 import { decidePostponement } from '../../rollouts/core/postponement.ts';
+import { recordSwitches } from '../../rollouts/core/silent-sites.ts';
 import { resumeWaiting } from '../../rollouts/core/site-versions.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
@@ -126,6 +127,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (judgeVersion(plan) || judgeSoak(plan)) return;
   if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
+  recordSwitches(plan);
   adoptSameProgram(plan);
   supplyEmptySites(plan);
   makeWayForRepairs(plan);

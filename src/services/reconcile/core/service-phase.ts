@@ -14,6 +14,7 @@ import { describeHold } from '../../maintenance/core/hold-reports.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { explainHalt, explainRollbacks, storedHaltOf } from '../../rollouts/core/halts.ts';
+import { explainSilence } from '../../rollouts/core/silent-sites.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
@@ -177,6 +178,8 @@ function phaseOfActive(
     };
   if (halted !== '')
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
+  const silence = explainSilence(context.state, service);
+  if (silence !== '') return { phase: 'UPDATING', reason: silence };
   const skipped = findSkipped(facts);
   const view = phaseOfUpdate(facts, skipped !== undefined) ?? phaseWithoutUpdate(facts, instances);
   // A site keeps its rollback when only the values of other sites change.

@@ -19,7 +19,9 @@ import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { explainFullNamespace } from '../../../core/quotas/instance-limit.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
+import { explainSilence } from '../../rollouts/core/silent-sites.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import { explainStops } from '../../rollouts/core/stops.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
@@ -77,6 +79,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     ...(halted && { halted }),
     ...(skipped && { skipped }),
     ...(stoppedSites && { stoppedSites }),
+    silence: explainSilence(context.state, service) || undefined,
+    stop: explainStops(context, service) || undefined,
     ...(spec.publish.length > 0 && {
       openPorts: [...context.published.openPortsOfKey(service.key)],
     }),

@@ -15,7 +15,7 @@ import { isDeferred } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from './availability.ts';
 import { NOT_TRIED_YET } from './site-progress.ts';
-import { currentVersion } from './versions.ts';
+import { currentVersion, isRollback } from './versions.ts';
 
 export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
   return context.state.children.get(child ?? '')?.record.kind === 'cluster';
@@ -68,6 +68,20 @@ export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): b
   const { scaling, usage } = context.observations.reportOf(instance) ?? {};
   const copies = usage?.copies ?? scaling?.[0]?.count ?? 1;
   return (plan.isStopFirst || copies > 1) && needsNoMore(spec, context.state.specOf(instance));
+}
+
+/**
+ * Whether a rollback must go to the cluster that the instance is leaving, because the move has no
+ * destination. The cluster would otherwise keep or stage the withdrawn version indefinitely.
+ */
+export function mustReturnInPlace(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { context, generation, service, spec } = plan;
+  const successor = plan.successors.get(instance.id);
+  if (instance.updatedSince === undefined || successor?.child !== null) return false;
+  if (successor.avoid !== instance.child || context.refusalsOf(successor).length === 0)
+    return false;
+  if (spec.update.strategy === 'recreate' && !runsAtOneChild(plan)) return false;
+  return isOnCluster(plan, instance) && isRollback(service, generation);
 }
 
 type UpdateReport = Partial<

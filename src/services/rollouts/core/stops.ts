@@ -9,7 +9,11 @@
  *    cannot start a database whose files someone is restoring at a site.
  *  - stops/site-can-start: A `start` at a site overrides the parent's current stop, so an offline
  *    site is never stuck.
+ *  - stops/same-spread: A stop, or a `start` that overrides one, never lets an unproven release
+ *    reach more sites at once.
  */
+import { addTo } from '../../../core/base/collections/set-index.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import {
   type InstanceReport,
   reportedReason,
@@ -33,14 +37,49 @@ export function stopOf({
  * Who has stopped the instance, here, above or at its cluster. Undefined if it should run. The
  * program may not have exited yet.
  */
-export function stoppedBy(
-  { observations, state }: StopContext,
-  instance: InstanceRecord,
-): string | undefined {
-  const service = state.services.get(instance.service);
+export function stoppedBy(context: StopContext, instance: InstanceRecord): string | undefined {
+  const service = context.state.services.get(instance.service);
   const stop = service && stopOf(service);
-  const report = observations.reportOf(instance);
+  const report = latestReportOf(context, instance);
   return report?.stoppedBy ?? (stop?.id === report?.overriddenStop ? undefined : stop?.by);
+}
+
+/** A new version makes a report stale, but changes nothing about its stop (stops/same-spread). */
+function latestReportOf({ observations }: StopContext, { child, id }: InstanceRecord) {
+  return observations.children.get(child ?? '')?.instances.get(id);
+}
+
+/** Whether the service is stopped here or above, and no site has started it nevertheless. */
+export function isStoppedEverywhere(context: StopContext, service: ServiceRecord): boolean {
+  return stopOf(service) !== undefined && findOverriding(context, service).length === 0;
+}
+
+function findOverriding(context: StopContext, service: ServiceRecord): string[] {
+  const instances = context.state.instancesOf(service.key);
+  const running = instances.filter((one) => !one.leaving && stoppedBy(context, one) === undefined);
+  return [...new Set(running.flatMap(({ child }) => child ?? []))].sort();
+}
+
+/** Describes all stops of the service, and where they are overridden. Empty if there is none. */
+export function explainStops(context: StopContext, service: ServiceRecord): string {
+  const { parentStop } = service;
+  const stop = stopOf(service);
+  const parts: string[] = [];
+  if (stop) {
+    const overriding = findOverriding(context, service);
+    const except = overriding.length > 0 ? `, but started at ${listNames(overriding)}` : '';
+    parts.push(describeStop(stop.by) + except);
+  } else if (parentStop)
+    parts.push(`${describeStop(parentStop.by)} at the parent, but started here`);
+  const sitesByStopper = new Map<string, Set<string>>();
+  for (const instance of context.state.instancesOf(service.key)) {
+    const by = latestReportOf(context, instance)?.stoppedBy;
+    if (by !== undefined && instance.leaving === null)
+      addTo(sitesByStopper, by, instance.child ?? '');
+  }
+  for (const [by, sites] of sitesByStopper)
+    parts.push(`${describeStop(by)} at ${listNames([...sites].sort())}`);
+  return parts.join('; ');
 }
 
 export function describeStop(by: string): string {

@@ -36,10 +36,16 @@ import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
-import { keepsSlotOffline } from './offline-slots.ts';
-import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
+import { hasSilentSite, isHeldBySilence } from './silent-sites.ts';
+import {
+  canClusterUpdate,
+  isOnCluster,
+  isPlaceless,
+  mustReturnInPlace,
+  runsAtOneChild,
+} from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
-import { stopOf } from './stops.ts';
+import { isStoppedEverywhere } from './stops.ts';
 import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
 
 /**
@@ -145,6 +151,7 @@ function hasWorkedEverywhere(plan: ServicePlan): boolean {
     (isRemoval || present.length >= group.replicas) &&
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
     !kept.some(hasFailed) &&
+    !hasSilentSite(plan) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
   );
 }
@@ -161,7 +168,7 @@ function wantsInstances({ group, spec }: ServicePlan): boolean {
 function isAwaitedByTrial(plan: ServicePlan, proven: ServicePlan): boolean {
   const { generation, kept, service, spec } = plan;
   if (!wantsInstances(plan) && !isAbsent(spec)) return false;
-  if (stopOf(service)) {
+  if (isStoppedEverywhere(plan.context, service)) {
     // The operator may have stopped the program because it hangs.
     const releasedAtMs = (one: ServicePlan) => currentVersion(one.service)?.createdAtMs ?? 0;
     const hasTakenOver = kept.some((one) => one.generation === generation && !one.isStaging);
@@ -169,7 +176,7 @@ function isAwaitedByTrial(plan: ServicePlan, proven: ServicePlan): boolean {
   }
   const isAwaited = (one: InstanceRecord) =>
     plan.isUpdatable(one) || (isColocated(spec) && !plan.isStoppedByOperator(one));
-  if (kept.length > 0) return kept.some(isAwaited);
+  if (kept.length > 0) return kept.some(isAwaited) || hasSilentSite(plan);
   return !isForEachPlace(spec) || [...plan.context.placesOf(spec).values()].includes('open');
 }
 
@@ -352,8 +359,11 @@ export function updateOutdated(plan: ServicePlan): void {
     .filter((one) => !(plan.isSuccessor(one) && hasSwitched(plan, one)))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
-  const released = new Set(withoutHalted(plan, outdated));
+  const released = new Set(
+    withoutHalted(plan, outdated).filter((one) => !isHeldBySilence(plan, one)),
+  );
   const isToAll = isSentToAll(plan);
+  const isUnproven = isOnTrial(plan.service) && !hasProof(plan);
   let slots = released.size > 0 ? slotsOf(plan) : 0;
   for (const instance of outdated) {
     if (released.size > 0 && !released.has(instance)) continue;
@@ -361,6 +371,13 @@ export function updateOutdated(plan: ServicePlan): void {
     if (plan.stopped.has(instance.id) || plan.adopted.has(instance.id)) continue;
     if (isToAll && isOnCluster(plan, instance)) {
       if (!plan.isFull && released.has(instance)) releaseToCluster(plan, instance, outdated, 1);
+      continue;
+    }
+    // A stopped site takes no slot, and would try the version at its start (stops/same-spread).
+    if (isUnproven && plan.isStoppedByOperator(instance)) continue;
+    if (mustReturnInPlace(plan, instance)) {
+      plan.dropSuccessorOf(instance);
+      plan.adopt(instance);
       continue;
     }
     if (
@@ -393,6 +410,10 @@ export function updateOutdated(plan: ServicePlan): void {
     plan.create(instance, { generation: plan.generation });
     slots -= 1;
   }
+}
+
+function hasProof(plan: ServicePlan): boolean {
+  return plan.kept.some((one) => one.generation === plan.generation && plan.isProven(one));
 }
 
 /** While an update is held, instances still move, with the version that `create` gives them. */
@@ -450,10 +471,7 @@ function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter(
     (one) => plan.hasCurrentVersion(one) && (plan.isUpdatable(one) || isMoving(one)),
   );
-  const offline = plan.kept.filter(
-    (one) => keepsSlotOffline(plan.context, plan.service, one) && !plan.isUpdatable(one),
-  );
-  if (plan.isCanaryWaiting) return 1 - present.length - offline.length - plan.created;
+  if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
     plan.isProven(one) && (!isRollbackManual(plan.service) || hasStayedReady(plan, one));
@@ -461,12 +479,12 @@ function slotsOf(plan: ServicePlan): number {
   const isRollback = versionOf(plan.service, plan.generation)?.sameAs !== undefined;
   const isSkipped = (one: InstanceRecord) => isRollback && !one.child && one.replaces === null;
   // The first sites prove the version in their windows. The others then all get it before theirs.
-  const hasProof =
+  const hasWorked =
     versionOf(plan.service, plan.generation)?.outcome === 'worked' || present.some(isDone);
   const isToAll = isSentToAll(plan);
   const needsNoSlot = (one: InstanceRecord) =>
-    isOnCluster(plan, one) && (isToAll || (hasProof && awaitsOwnMoment(plan, one)));
-  const underWay = (hasProof ? present : [...present, ...offline]).filter(
+    isOnCluster(plan, one) && (isToAll || (hasWorked && awaitsOwnMoment(plan, one)));
+  const underWay = present.filter(
     (one) => !isDone(one) && !isSkipped(one) && !needsNoSlot(one),
   ).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because

@@ -1,6 +1,8 @@
 /** How far a rollout has got and what it waits for, as `--wait` shows it. */
+
 import { formatAge } from '../../../cli/output/age.ts';
 import type { WaitStatus } from '../../../cli/output/progress.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { downloadedShare, showsProgress } from '../../../core/model/download-progress.ts';
 import {
   NOT_UPDATED,
@@ -13,7 +15,7 @@ interface RolloutDelay {
   /** Infinite if only an operator can end the delay. */
   readonly lastsMs: number;
   /** The `tendril rollout` command to suggest. */
-  readonly command: 'promote' | 'resume' | 'status';
+  readonly command: 'promote' | 'resume' | 'skip' | 'status';
 }
 
 export function sitesToUpdate({ waves }: RolloutView): RolloutSiteView[] {
@@ -30,10 +32,14 @@ function releasedSites({ waves }: RolloutView): RolloutSiteView[] {
 
 /** Undefined while a released site is downloading, updating, or waiting for an update lock. */
 export function findRolloutDelay(view: RolloutView, nowMs: number): RolloutDelay | undefined {
+  const lastsMs = Number.POSITIVE_INFINITY;
+  if (view.silentSites) {
+    const reason = `${listNames(view.silentSites)} went silent during the switch`;
+    return { reason, lastsMs, command: 'skip' };
+  }
   const released = releasedSites(view);
   if (released.some(({ state }) => state === 'updating')) return undefined;
   const wave = view.waves.find(({ state }) => state !== 'complete');
-  const lastsMs = Number.POSITIVE_INFINITY;
   if (view.state === 'paused') {
     const isHeld = sitesToUpdate(view).some(({ hold, state }) => hold || state === 'queued');
     if (!isHeld && wave?.state !== 'soaking') return undefined;
@@ -63,7 +69,7 @@ export function describeSiteProgress(view: RolloutView, nowMs: number): WaitStat
   const count = `${view.name} ${active.length}/${sites.length} sites`;
   const wave = view.waves.length > 1 && view.waves.find(({ state }) => state !== 'complete');
   const summary = wave ? `${count}, wave ${wave.name}` : count;
-  const delay = findRolloutDelay(view, nowMs)?.reason;
+  const delay = view.silentSites ? view.reason : findRolloutDelay(view, nowMs)?.reason;
   const explained = releasedSites(view)
     .filter(({ reason, state }) => reason !== '' && state !== 'pinned')
     .filter(({ hold, state }) => state !== 'staged' || (hold !== 'release' && !delay))

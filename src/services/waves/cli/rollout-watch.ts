@@ -18,6 +18,8 @@ const BACK_OFF_FACTOR = 5;
 const BACK_OFF_MAX_MS = 5_000;
 /** A site needs a moment to report the effect of a change, such as a new window. */
 const CONFIRM_AFTER_MS = 3_000;
+/** A silent site often returns by itself, as after a short gap in a mobile link. */
+const CONFIRM_SILENCE_AFTER_MS = 60_000;
 
 interface RolloutWatchComponents {
   readonly client: ApiClient;
@@ -75,7 +77,8 @@ export class RolloutWatch {
     });
     const [first] = pending;
     this.#pendingSinceMs = pending.length === targets ? (this.#pendingSinceMs ?? nowMs) : undefined;
-    if (!first || nowMs - (this.#pendingSinceMs ?? nowMs) < CONFIRM_AFTER_MS) return;
+    const confirmMs = first?.command === 'skip' ? CONFIRM_SILENCE_AFTER_MS : CONFIRM_AFTER_MS;
+    if (!first || nowMs - (this.#pendingSinceMs ?? nowMs) < confirmMs) return;
     const details = pending.map(({ reason, subject }) => ({ field: subject, message: reason }));
     const lead = first.command === 'status' ? 'It continues by itself' : 'To continue';
     const hint = `${lead}: ${client.transport.program} rollout ${first.command} ${first.subject}`;

@@ -26,7 +26,11 @@ const ACTIONS = [
     'promoted',
     'Approves the next wave, ends the soak time of the current one, or promotes a canary.',
   ],
-  ['skip', 'continues', 'Ends the current wave, even if some of its sites are still waiting.'],
+  [
+    'skip',
+    'continues',
+    'Continues without the sites that went silent during their switch, or else ends the current wave.',
+  ],
   [
     'abort',
     'rolling back',

@@ -20,6 +20,7 @@ import { APPLICATION_REQUESTS } from '../../applications/core/requests.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
 import { hasCanary, promoteCanary, rollbackService } from '../../rollouts/core/release-requests.ts';
+import { skipSilent } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
@@ -197,16 +198,26 @@ function promote(steering: Steering): RequestResult {
       steering,
       'has no canary or wave that waits for promotion; to skip its windows, use tendril rollout resume --now',
     );
-  if (released[passed]) return skip(steering);
+  if (released[passed]) return endWave(steering);
   const progress = { ...rollout.progress, awaited: undefined };
   return amend(steering, { isApproved: true, progress }, 'the next wave is approved');
 }
 
-/** A site can report a window or a lock forever, so an operator must be able to move on. */
 function skip(steering: Steering): RequestResult {
+  const { changes, rollout, state } = steering;
+  const instances = servicesOfRollout(state, rollout).flatMap(({ key }) => state.instancesOf(key));
+  const silent = skipSilent(state, instances, changes);
+  if (silent.length === 0) return endWave(steering);
+  changes.event(subjectOfRollout(rollout), `the rollout continues without ${listNames(silent)}`);
+  return ok({ effect: 'changed', name: rollout.name });
+}
+
+/** A site can report a window or a lock forever, so an operator must be able to move on. */
+function endWave(steering: Steering): RequestResult {
   const { isPaused, progress: before } = steering.rollout;
   const current = before.released[before.passed];
-  if (!current || before.halt || isPaused) return refuse(steering, 'has no wave in progress');
+  if (!current || before.halt || isPaused)
+    return refuse(steering, 'has no wave in progress, and waits for no silent site');
   const progress = { ...before, ...NO_SOAK, awaited: undefined, passed: before.passed + 1 };
   return amend(steering, { progress }, `wave ${current.wave.name} is ended early`);
 }

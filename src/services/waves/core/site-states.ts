@@ -34,7 +34,7 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import { isRetryUnconfirmed, reportedRollback } from '../../rollouts/core/failures.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { ownRollbackOf } from '../../rollouts/core/site-versions.ts';
-import { stopOf } from '../../rollouts/core/stops.ts';
+import { isStoppedEverywhere } from '../../rollouts/core/stops.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
@@ -86,8 +86,8 @@ export function assessSites(
   const services = servicesOfRollout(state, rollout);
   const sitesOf = listSitesOnce(context);
   for (const service of services) {
-    const isAffected = testAffected(state, rollout, service);
-    const untested = findUntested(rollout, service);
+    const isAffected = testAffected(context, rollout, service);
+    const untested = findUntested(context, rollout, service);
     for (const [path, progress] of assessService(service, context, sitesOf, budget)) {
       const name = path || state.name;
       if (!untested && !isAffected(path)) unaffected.add(name);
@@ -116,16 +116,23 @@ export function assessSites(
 }
 
 /** A wave waits for a stopped member that has changed, which would otherwise start untested. */
-function findUntested(rollout: RolloutRecord, service: ServiceRecord): SiteProgress | undefined {
+function findUntested(
+  context: ViewContext,
+  rollout: RolloutRecord,
+  service: ServiceRecord,
+): SiteProgress | undefined {
   const isInWaves = rollout.cause === 'update' && rollout.policy && !rollout.progress.isComplete;
-  if (!isInWaves || !stopOf(service) || isRemoved(service) || !isOnTrial(service)) return undefined;
+  if (!isInWaves || isRemoved(service) || !isOnTrial(service)) return undefined;
+  if (!isStoppedEverywhere(context, service)) return undefined;
   return { state: 'queued', reason: `${service.service} is stopped; start it to continue` };
 }
 
-function testAffected(state: OrchestratorState, { cause }: RolloutRecord, service: ServiceRecord) {
+function testAffected(context: ViewContext, { cause }: RolloutRecord, service: ServiceRecord) {
+  const { state } = context;
+  const isStopped = (one: ServiceRecord) => isStoppedEverywhere(context, one);
   const previous = previousGenerationOf(state, service);
   const before = service.specs.get(previous);
-  const isIdle = stopOf(service) && siblingsOf(state, service).some((one) => !stopOf(one));
+  const isIdle = isStopped(service) && !siblingsOf(state, service).every(isStopped);
   return (path: string) => {
     if (isIdle) return false;
     if (cause === 'rollback') return ordersOf(state, service).undone !== undefined;

@@ -13,6 +13,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ApplicationVersion } from '../../applications/core/records.ts';
 import { historyOf } from '../../applications/core/records.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
+import { silentSitesOf } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { latestVersionOf } from './follow-versions.ts';
@@ -85,7 +86,7 @@ function describeRollout(
   rollout: RolloutRecord,
   sites: readonly RolloutSite[],
   context: ViewContext,
-): Pick<RolloutView, 'state' | 'reason'> {
+): Pick<RolloutView, 'state' | 'reason' | 'silentSites'> {
   const { cause, isPaused, progress } = rollout;
   const services = servicesOfRollout(context.state, rollout);
   const views = services.map((one) => serviceView(one, context));
@@ -93,6 +94,11 @@ function describeRollout(
   if (halt) return { state: 'halted', reason: halt };
   const waiting = explainWaves(rollout);
   if (isPaused) return { state: 'paused', reason: waiting };
+  const reasonOfSilence = views.find((one) => one.silence)?.silence;
+  if (reasonOfSilence) {
+    const silentSites = silentSitesOf(context.state, services);
+    return { state: 'progressing', reason: reasonOfSilence, silentSites };
+  }
   const canary = views.find((one) => one.isCanaryReady);
   if (canary || (progress.awaited && progress.passed === progress.released.length))
     return { state: 'awaiting-approval', reason: canary?.reason ?? waiting };
