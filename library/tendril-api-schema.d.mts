@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 344c861e5356df19ac4222d8ded01a86efe434ae33de0897d6ac1530ab152df8
+// 1a3991a5c0988d389b712a8fa827cae1f1fbba1e31fd9dc4cbd163c498b53916
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -4055,6 +4055,8 @@ export interface components {
         reason: string;
       } | null;
       stoppedSites?: string[];
+      stop?: string;
+      silence?: string;
       isCanaryReady: boolean;
       isDeleted?: boolean;
       hasGivenUp?: boolean;
@@ -4405,6 +4407,10 @@ export interface components {
         running: number;
         waiting: number;
       };
+      notices?: {
+        service: string;
+        text: string;
+      }[];
       log: {
         index: number;
         snapshotIndex: number;
@@ -9106,13 +9112,14 @@ export interface components {
       warnings: string[];
       error?: components["schemas"]["Shared_08f5b506"];
     };
-    Shared_fbe4448c: {
+    Shared_9cacd510: {
       kind: "Application" | "Service";
       name: string;
       version: number;
       commit?: string;
       state: "progressing" | "awaiting-approval" | "paused" | "halted" | "rolling-back" | "complete";
       reason: string;
+      silentSites?: string[];
       isUrgent?: boolean;
       startedAtMs: number;
       waves: {
@@ -14302,7 +14309,7 @@ export interface operations {
           "application/json": {
             items: {
               id: string;
-              type: "ServiceDown" | "UpdateFailed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
+              type: "ServiceDown" | "UpdateFailed" | "UpdateUnconfirmed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
               severity: "critical" | "warning";
               kind: "service" | "application" | "task" | "site" | "node" | "orchestrator" | "alert";
               name: string;
@@ -17453,6 +17460,7 @@ export interface operations {
                     version: number | null;
                   }[];
                 };
+                skips?: number;
                 /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 node?: string;
                 near?: {
@@ -17464,6 +17472,7 @@ export interface operations {
                 displaces?: string[];
                 isRollback?: true;
                 allowedCopies?: number;
+                requiredPorts?: string[];
                 closeLock?: "update" | "rollback";
                 stop?: {
                   id: number;
@@ -17900,6 +17909,7 @@ export interface operations {
                   };
                   variant?: string;
                   ready?: false;
+                  openPorts?: string[];
                   isStaged?: true;
                   hold?: {
                     cause: "release" | "parent" | "clock" | "window" | "lock";
@@ -17978,6 +17988,7 @@ export interface operations {
                   isQueued?: true;
                   isDownloading?: true;
                   isDeferred?: true;
+                  silent?: string;
                   isSuspect?: true;
                   hasLostNode?: true;
                   awaitedChild?: string;
@@ -18694,7 +18705,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_fbe4448c"][];
+            items: components["schemas"]["Shared_9cacd510"][];
           };
         };
       };
@@ -18718,7 +18729,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_fbe4448c"];
+          "application/json": components["schemas"]["Shared_9cacd510"];
         };
       };
       default: {

@@ -14,12 +14,7 @@ import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts'
 import { noteStop } from '../../../core/orchestrator/children/instance-events.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
-import {
-  describeTarget,
-  type InstanceRecord,
-  type MigrationTarget,
-  type ServiceRecord,
-} from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
@@ -31,7 +26,6 @@ import { applyScale } from '../../autoscaling/core/scale-group.ts';
 import {
   awaitMachine,
   beginTransfer,
-  endLiveMove,
   switchOver,
 } from '../../live-migration/core/live-move-requests.ts';
 import { beginSwitch } from '../../maintenance/core/switches.ts';
@@ -55,6 +49,7 @@ import {
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
 import { setDeselected } from '../../waves/core/deselected-sites.ts';
+import { giveUpMove } from './give-up-move.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
@@ -382,31 +377,6 @@ function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   if (service.deleting || assignment?.removal) return;
   service.replicas -= 1;
   if (assignment) assignment.copies -= 1;
-}
-
-/**
- * Abandons the instance's move and records a warning. `given` is the failure reason of a live
- * migration, if there is one.
- */
-function giveUpMove(
-  state: OrchestratorState,
-  instance: InstanceRecord,
-  given: string | undefined,
-  changes: Changes,
-): void {
-  const { id, move } = instance;
-  if (move === null) return;
-  const problem = given ?? moveProblem(state, id, move.target);
-  changes.event(`instance/${id}`, `stays: ${problem}`, 'warning');
-  if (move.live) endLiveMove(state, instance, problem, changes);
-  state.setMove(instance, null);
-}
-
-function moveProblem(state: OrchestratorState, moved: string, target: MigrationTarget): string {
-  const successor = state.successorOf(moved);
-  return successor && successor.child !== null
-    ? `${successor.id} failed on ${successor.child}`
-    : `could not be placed at ${describeTarget(target)} in time`;
 }
 
 /** Removes an instance whose child has confirmed that it is gone. */
