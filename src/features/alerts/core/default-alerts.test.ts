@@ -143,7 +143,7 @@ test('a flapping link, an update and a restart of the root give no alert, and no
     tree.cut('ulm');
     tree.pass(3 * MINUTE_MS);
     tree.connect('ulm');
-    tree.pass(10_000);
+    tree.pass(flaps === 0 ? 30_000 : 10_000); // silence during the switch would raise an alert
   }
   tree.restart(root);
   tree.pass(30_000);

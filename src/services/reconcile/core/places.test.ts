@@ -204,9 +204,13 @@ describe('an update of clusters', () => {
 
   test('names a site that was lost after it got the new version', () => {
     const site = updating();
-    site.pass(20_000, 'b', 'c');
-    expect(versionsOf(site)).toEqual(['2', '1', '1']); // it keeps its slot until the deadline
-    site.pass(60_000, 'b', 'c');
+    site.pass(80_000, 'b', 'c');
+    expect(versionsOf(site)).toEqual(['2', '1', '1']);
+    expect(viewOf(site).reason).toMatch(/^a went silent during the switch/);
+    site.request({ type: 'steerRollout', kind: 'Service', name: 'web', action: 'skip' });
+    site.pass(1_000, 'b', 'c');
+    site.converge('b');
+    site.pass(11_000, 'b', 'c');
     expect(versionsOf(site)).toEqual(['2', '2', '2']);
     expect(viewOf(site).reason).toMatch(/^a has been offline for 1m /);
   });
