@@ -58,6 +58,11 @@ inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
     }
     for (const script of ['exec sleep 1000', serve('hidden', '127.0.0.1:80')]) {
       expect(await release(script)).toMatch(/^1.*port 80 refuses connections/s);
+      const isRestored = async () => {
+        const { stdout } = await site.cli('get', 'services', '-o', 'json');
+        return JSON.parse(stdout).items[0].phase === 'RUNNING';
+      };
+      await site.until('the rollback has finished', isRestored, 30_000);
       await site.until('the last good release serves', servesTwo, 60_000);
     }
   });
