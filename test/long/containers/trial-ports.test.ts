@@ -1,6 +1,8 @@
 /** A Compose service without a health check, on both backends (trial-ports/stay-open). */
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../../rig/deployment.ts';
 import { startDockerRig } from '../../rig/docker.ts';
@@ -44,8 +46,8 @@ inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
       return `${exitCode} ${stderr}`;
     };
     const servesTwo = async () => {
-      const response = await fetch('http://127.0.0.1:8080', { signal: AbortSignal.timeout(1_000) });
-      return (await response.text()).trim() === 'two';
+      const { stdout } = await promisify(execFile)('curl', ['-sm1', 'http://127.0.0.1:8080']);
+      return stdout.trim() === 'two';
     };
 
     for (const script of [serve('one'), `sleep 2; ${serve('two')}`]) {
