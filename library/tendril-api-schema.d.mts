@@ -4056,6 +4056,8 @@ export interface components {
         reason: string;
       } | null;
       stoppedSites?: string[];
+      stop?: string;
+      silence?: string;
       isCanaryReady: boolean;
       isDeleted?: boolean;
       hasGivenUp?: boolean;
@@ -4406,6 +4408,10 @@ export interface components {
         running: number;
         waiting: number;
       };
+      notices?: {
+        service: string;
+        text: string;
+      }[];
       log: {
         index: number;
         snapshotIndex: number;
@@ -9110,13 +9116,14 @@ export interface components {
       warnings: string[];
       error?: components["schemas"]["Shared_08f5b506"];
     };
-    Shared_fbe4448c: {
+    Shared_9cacd510: {
       kind: "Application" | "Service";
       name: string;
       version: number;
       commit?: string;
       state: "progressing" | "awaiting-approval" | "paused" | "halted" | "rolling-back" | "complete";
       reason: string;
+      silentSites?: string[];
       isUrgent?: boolean;
       startedAtMs: number;
       waves: {
@@ -14317,7 +14324,7 @@ export interface operations {
           "application/json": {
             items: {
               id: string;
-              type: "ServiceDown" | "UpdateFailed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
+              type: "ServiceDown" | "UpdateFailed" | "UpdateUnconfirmed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
               severity: "critical" | "warning";
               kind: "service" | "application" | "task" | "site" | "node" | "orchestrator" | "alert";
               name: string;
@@ -17474,6 +17481,7 @@ export interface operations {
                     version: number | null;
                   }[];
                 };
+                skips?: number;
                 /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 node?: string;
                 near?: {
@@ -17485,6 +17493,7 @@ export interface operations {
                 displaces?: string[];
                 isRollback?: true;
                 allowedCopies?: number;
+                requiredPorts?: string[];
                 closeLock?: "update" | "rollback";
                 stop?: {
                   id: number;
@@ -17922,6 +17931,7 @@ export interface operations {
                   release?: number;
                   variant?: string;
                   ready?: false;
+                  openPorts?: string[];
                   isStaged?: true;
                   hold?: {
                     cause: "release" | "parent" | "clock" | "window" | "lock";
@@ -18000,6 +18010,7 @@ export interface operations {
                   isQueued?: true;
                   isDownloading?: true;
                   isDeferred?: true;
+                  silent?: string;
                   isSuspect?: true;
                   hasLostNode?: true;
                   awaitedChild?: string;
@@ -18721,7 +18732,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_fbe4448c"][];
+            items: components["schemas"]["Shared_9cacd510"][];
           };
         };
       };
@@ -18745,7 +18756,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_fbe4448c"];
+          "application/json": components["schemas"]["Shared_9cacd510"];
         };
       };
       default: {

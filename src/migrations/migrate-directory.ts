@@ -85,7 +85,8 @@ export async function migrateDirectory(
     if (migration === 'due') {
       if (format === IMPORTED_FORMAT) {
         const { prepareImport } = await import('./format-2-directory.ts');
-        const prepareLog = (convert: ConvertLog) => log.prepare(convert, { isOnTrial, isImport: true });
+        const prepareLog = (convert: ConvertLog) =>
+          log.prepare(convert, { isOnTrial, isImport: true });
         await prepareImport(components.logger, { path, profile, isOnTrial, prepareLog });
       } else await log.prepare(convertFormat4, { isOnTrial, isImport: false });
       if (isOnTrial) return;

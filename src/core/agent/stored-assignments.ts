@@ -7,7 +7,7 @@ import { CodedError } from '../model/errors.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
 import { dataReleasesSchema } from '../model/messages/data-releases.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
-import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
+import { type Assignment, portKeysSchema, serviceStopSchema } from '../model/messages/messages.ts';
 import { closeLockSchema } from '../model/messages/update-locks.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
@@ -60,6 +60,7 @@ const storedAssignmentsList = z.array(
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     release: z.optional(z.int()),
+    requiredPorts: z.optional(portKeysSchema),
     knownVolumes: z.optional(knownVolumesSchema),
     backup: z.optional(backupOrdersSchema),
     closeLock: z.optional(closeLockSchema),
@@ -107,6 +108,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     migration,
     release,
     replaces,
+    requiredPorts,
     service,
     spec,
     stop,
@@ -121,6 +123,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     displaces,
     isRollback,
     release,
+    requiredPorts,
     closeLock,
     knownVolumes,
     backup,

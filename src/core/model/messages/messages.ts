@@ -104,6 +104,11 @@ const preemptionSchema = z.strictObject({
 export type Preemption = z.output<typeof preemptionSchema>;
 
 /** The observed state of an instance, from the child that runs it. */
+/** TCP ports of a container, as `portKeyOf` names them. */
+export const portKeysSchema = z
+  .array(boundedString(63).check(printable))
+  .check(maxItems(limits.ports));
+
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
   state: z.enum(INSTANCE_STATES),
@@ -129,6 +134,8 @@ export const instanceReportSchema = z.strictObject({
   variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. */
   ready: z.optional(z.literal(false)),
+  /** Set by a node for `health.engine`: the ports that it has seen open (trial-ports.ts). */
+  openPorts: z.optional(portKeysSchema),
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
   /** Set by a site while it may not activate the assigned version. No deadline runs meanwhile. */
@@ -178,6 +185,8 @@ export const instanceReportSchema = z.strictObject({
    * That says nothing about the version, so a rollout skips the assignment.
    */
   isDeferred: z.optional(z.literal(true)),
+  /** Set by a cluster: the path of a site or node that has gone offline during its switch. */
+  silent: z.optional(boundedString(limits.nodePathLength).check(printable)),
   /** Set by a cluster if a node got a fault after the version on trial had started there. */
   isSuspect: z.optional(z.literal(true)),
   /**
@@ -280,6 +289,8 @@ export const assignmentSchema = z.strictObject({
   activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: which of the sites below it are released or pinned. */
   orders: z.optional(rolloutOrdersSchema),
+  /** For a cluster: when this number rises, it stops waiting for its `silent` sites and nodes. */
+  skips: z.optional(z.int()),
   /** For a cluster: the node to which a user is moving the instance. */
   node: z.optional(nameSchema),
   /** For a cluster: where the users are for whom a self-organising service added the instance. */
@@ -300,6 +311,8 @@ export const assignmentSchema = z.strictObject({
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
+  /** For a node: a container without a check is ready only while these ports are open. */
+  requiredPorts: z.optional(portKeysSchema),
   /** For a node: it grants the program no new update lock (ADR 0111). */
   closeLock: z.optional(closeLockSchema),
   /** Set while the service is stopped: the child keeps the instance, but ends its program. */

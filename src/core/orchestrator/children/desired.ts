@@ -15,6 +15,7 @@ import { placementHintsOf } from '../../../services/reconcile/core/assignments.t
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { parentVersionOf } from '../../../services/rollouts/core/site-versions.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
+import { requiredPortsOf } from '../../../services/rollouts/core/trial-ports.ts';
 import {
   isFallback,
   isRollback,
@@ -68,6 +69,8 @@ export function assignmentFor(
   const stop = stopOf(service);
   const release = releaseOfInstance(state, instance);
   const commit = isCluster && commitOfRelease(state, subjectOf(service), release);
+  const isRestored = !isCluster && isRestoring(state, service, instance);
+  const requiredPorts = !isCluster && !isRestored && requiredPortsOf(state, service, instance);
   return {
     id: instance.id,
     service: service.service,
@@ -78,7 +81,8 @@ export function assignmentFor(
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
     ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
-    ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
+    ...(isRestored && { isRollback: true as const }),
+    ...(requiredPorts && { requiredPorts }),
     ...(release > 0 && { release }),
     ...(commit && { commit }),
     ...(knownVolumes && { knownVolumes }),
@@ -139,6 +143,7 @@ function fieldsForCluster(
     version,
     ...(activation && { activation }),
     ...(orders && { orders }),
+    ...(instance.skips && { skips: instance.skips }),
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),

@@ -69,9 +69,11 @@ import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
 import { decidePostponement } from '../../rollouts/core/postponement.ts';
+import { recordSwitches } from '../../rollouts/core/silent-sites.ts';
 import { resumeWaiting } from '../../rollouts/core/site-versions.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { recordOpenPorts } from '../../rollouts/core/trial-ports.ts';
 import {
   adoptSameProgram,
   finishReplacements,
@@ -116,6 +118,7 @@ function reconcileGroup(plan: ServicePlan): void {
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
+  recordOpenPorts(plan);
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   if (decideSwitch(plan)) return;
@@ -124,6 +127,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (judgeVersion(plan) || judgeSoak(plan)) return;
   if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
+  recordSwitches(plan);
   adoptSameProgram(plan);
   supplyEmptySites(plan);
   makeWayForRepairs(plan);

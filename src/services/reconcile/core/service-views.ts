@@ -23,6 +23,8 @@ import { isServiceMember } from '../../applications/core/member-requests.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { readMembers } from '../../applications/core/records.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
+import { explainSilence } from '../../rollouts/core/silent-sites.ts';
+import { explainStops } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
@@ -81,6 +83,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     ...(halted && { halted }),
     ...(skipped && { skipped }),
     ...(stoppedSites && { stoppedSites }),
+    silence: explainSilence(context.state, service) || undefined,
+    stop: explainStops(context, service) || undefined,
     ...(spec.publish.length > 0 && {
       openPorts: [...context.published.openPortsOfKey(service.key)],
     }),

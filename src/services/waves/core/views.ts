@@ -11,6 +11,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { commitOfRelease, releaseOf } from '../../../releases/core/numbers.ts';
 import { releaseAtSite } from '../../../releases/core/running.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
+import { silentSitesOf } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
 import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
@@ -81,7 +82,7 @@ function describeRollout(
   rollout: RolloutRecord,
   sites: readonly RolloutSite[],
   context: ViewContext,
-): Pick<RolloutView, 'state' | 'reason'> {
+): Pick<RolloutView, 'state' | 'reason' | 'silentSites'> {
   const { cause, isPaused, progress } = rollout;
   const services = servicesOfRollout(context.state, rollout);
   const views = services.map((one) => serviceView(one, context));
@@ -89,6 +90,11 @@ function describeRollout(
   if (halt) return { state: 'halted', reason: halt };
   const waiting = explainWaves(rollout);
   if (isPaused) return { state: 'paused', reason: waiting };
+  const reasonOfSilence = views.find((one) => one.silence)?.silence;
+  if (reasonOfSilence) {
+    const silentSites = silentSitesOf(context.state, services);
+    return { state: 'progressing', reason: reasonOfSilence, silentSites };
+  }
   const canary = views.find((one) => one.isCanaryReady);
   if (canary || (progress.awaited && progress.passed === progress.released.length))
     return { state: 'awaiting-approval', reason: canary?.reason ?? waiting };
