@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 0ee8bcd52d92ef67b00dea3d2f94e956c0b2426ad1b3fd4b66c06fb887bb4176
+// 176fe9713cdee6ae01d60f81631f1e2788b9eb50153fd3d4930362530dfe3d81
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -1000,7 +1000,10 @@ export interface paths {
     put: operations["expectRestart"];
   };
   "/v1/replicas/upgrade": {
-    /** Accepts one step of an upgrade from a voter */
+    /**
+     * Accepts one step of an upgrade from a voter
+     * @description With `for`, passes the step on to the replica with that name.
+     */
     post: operations["upgradeReplica"];
   };
   "/v1/reboots/{name}": {
@@ -9088,13 +9091,20 @@ export interface components {
         };
       }[];
     };
-    Shared_fb033f56: {
+    Shared_262f79be: {
       id: string;
       repository: string;
       application: string;
       volumes: string[];
       hostFolders: string[];
       omittedMounts?: string[];
+      releases?: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        service: string;
+        release: number;
+        program: number;
+        completed: number[];
+      }[];
       /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
       node: string;
       createdAtMs: number;
@@ -9107,12 +9117,12 @@ export interface components {
       code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_9f14bf05: {
+    Shared_e99e7325: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
-      taken?: components["schemas"]["Shared_fb033f56"];
+      taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
       error?: components["schemas"]["Shared_08f5b506"];
     };
@@ -17006,7 +17016,10 @@ export interface operations {
   };
   upgradeReplica: {
     parameters: {
-      query?: never;
+      query?: {
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        for?: string;
+      };
       path?: never;
     };
     requestBody: {
@@ -17459,7 +17472,6 @@ export interface operations {
                 manualVersion?: number;
                 sameReleaseSince?: number;
                 isFallback?: true;
-                mayHaveNewerData?: true;
                 release?: number;
                 commit?: {
                   id: string;
@@ -18561,7 +18573,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9f14bf05"];
+          "application/json": components["schemas"]["Shared_e99e7325"];
         };
       };
       default: {
@@ -18610,7 +18622,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9f14bf05"];
+          "application/json": components["schemas"]["Shared_e99e7325"];
         };
       };
       default: {
@@ -18640,7 +18652,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9f14bf05"];
+          "application/json": components["schemas"]["Shared_e99e7325"];
         };
       };
       default: {
@@ -18671,6 +18683,13 @@ export interface operations {
               volumes: string[];
               hostFolders: string[];
               omittedMounts?: string[];
+              releases?: {
+                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                service: string;
+                release: number;
+                program: number;
+                completed: number[];
+              }[];
               /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
               node: string;
               createdAtMs: number;

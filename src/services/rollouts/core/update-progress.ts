@@ -98,6 +98,7 @@ function explainFailedWaves({ context, service }: ServicePlan): string | null {
  */
 function completeTrial(plan: ServicePlan): boolean {
   if (!hasProvedItself(plan)) return false;
+  if (plan.hasSiblings && isOnTrial(plan.service) && hasUnprovenMember(plan)) return true;
   const trial = isOnTrial(plan.service)
     ? plan.siblings.filter((one) => isOnTrial(one.service))
     : [];
@@ -109,7 +110,7 @@ function completeTrial(plan: ServicePlan): boolean {
   const others = trial.filter((one) => !one.awaitsSwitch);
   // A removal proves nothing, so it is complete only together with the other changes.
   if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
-  if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one, plan))) return true;
+  if (others.some((one) => holdsUpTrial(one, plan))) return true;
   const versionIn = (member: ServicePlan) => ({
     service: member.service.key,
     generation: member.generation,
@@ -119,6 +120,20 @@ function completeTrial(plan: ServicePlan): boolean {
   const siblings = others.length > 0 ? others.map(versionIn) : undefined;
   plan.decisions.push({ do: 'completeVersion', ...versionIn(plan), siblings });
   return true;
+}
+
+function holdsUpTrial(member: ServicePlan, proven: ServicePlan): boolean {
+  return !hasProvedItself(member) && isAwaitedByTrial(member, proven);
+}
+
+/** Every proven member asks this in every round, so they share one search. */
+function hasUnprovenMember(plan: ServicePlan): boolean {
+  const { context, service } = plan;
+  const isRunning = (one: ServicePlan) =>
+    isOnTrial(one.service) && !one.awaitsSwitch && !isStoppedEverywhere(context, one.service);
+  return context.state.cache.get(hasUnprovenMember, service.application ?? '', () =>
+    plan.siblings.some((one) => isRunning(one) && holdsUpTrial(one, plan)),
+  );
 }
 
 /** Whether a container is ready on an own node, which would have reported its `VOLUME` by now. */
