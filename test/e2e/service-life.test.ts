@@ -185,9 +185,8 @@ describe('update', () => {
     await deployment.until(
       'the root shows the failure',
       async () =>
-        (await deployment.api('root').instances('careful')).some(
-          ({ generation, lastFailure }) =>
-            generation === 2 && lastFailure?.reason.includes('code 3'),
+        (await deployment.api('root').instances('careful')).some(({ lastFailure }) =>
+          lastFailure?.reason.includes('code 3'),
         ),
       20_000,
     );

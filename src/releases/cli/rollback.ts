@@ -24,6 +24,7 @@ async function describeResult(
   client: ApiClient,
   { kind, name }: Reference,
   effect: ApplyOutcome['effect'],
+  to: RollbackFlags['to'],
 ): Promise<string> {
   const reading =
     kind === 'service'
@@ -32,7 +33,10 @@ async function describeResult(
   const version = await unlessForbidden(reading, 0);
   if (effect !== 'unchanged')
     return `rolling back to ${version ? `version ${version}` : 'an earlier version'}`;
-  return `unchanged: it is already on ${version ? `version ${version}` : 'that version'}`;
+  const current = version ? `version ${version}` : 'an earlier version';
+  return to === undefined
+    ? `unchanged: it has already been rolled back to ${current}; to go back further, add --to`
+    : `unchanged: it is already on ${current}`;
 }
 
 /** The orchestrator does not know the user's time zone, so a date is sent as an instant. */
@@ -71,7 +75,7 @@ export function register(program: Command, shell: Shell): void {
       { shell, command: called },
       words,
       { ...flags, isRollback: true },
-      describeResult,
+      (client, target, effect) => describeResult(client, target, effect, flags.to),
       send,
     );
   });

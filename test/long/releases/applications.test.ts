@@ -103,7 +103,7 @@ application/shop is running
   expect(failed.stderr).toMatch(/shop-migrate.*exit/);
   await run('root', 'restart', 'shop/web', ...WAIT);
   const again = await site.cli('--context', 'root', 'rollback', 'shop');
-  expect(again.stdout).toBe('application/shop unchanged: it is already on version 2\n');
+  expect(again.stdout).toContain('unchanged: it has already been rolled back to version 2');
 
   await site.root.kill();
   expect(await run('ulm', 'get', 'apps', '-o', 'name')).toBe('application/shop\n');
