@@ -236,7 +236,7 @@ test('conversion/import-keeps-original: a power cut at any step only delays the 
 test.each<[string, StartOptions]>([
   ['tendril upgrade cannot convert', { isOnTrial: true }],
   ['etcd cannot be imported', { settings: { log: { address: 'etcd://127.0.0.1:9/shop' } } }],
-  ['only a single replica', { settings: { uid: '0123456789abcdef' } }],
+  ['its group also has', { settings: { uid: '0123456789abcdef' } }],
 ])('a refusal leaves format 2 as it is: %s', async (message, options) => {
   const path = unpack('ulm');
   const describe = () => [

@@ -458,7 +458,9 @@ export function runtimeConformance(
         const found = await runtime.listeningProcess('web-1', ports);
         const listening = await new Listeners(systemClock).portsOf(found?.pid ?? 0);
         expect(found?.ports).toHaveLength(ports.length);
-        expect([...(listening ?? [])]).toEqual(expect.arrayContaining([...(found?.ports ?? [])]));
+        expect([...(listening?.keys() ?? [])]).toEqual(
+          expect.arrayContaining([...(found?.ports ?? [])]),
+        );
         await node.restart();
         expect(await node.runtime.listeningProcess('web-1', ports)).toEqual(found);
         await node.runtime.stop('web-1', GRACE_MS);

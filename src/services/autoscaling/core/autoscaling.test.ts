@@ -106,7 +106,7 @@ describe.each([1, 'per-site'])('a service with replicas: %s', (replicas) => {
     expect(site.on('box')).toEqual(ids);
     site.request(web({ replicas, ports: [{}] }));
     expect(site.count).toBe(1);
-    expect(site.service.generation).toBe(1);
+    expect(site.core.state.services.get('web')?.generation).toBe(1);
   });
 
   it('stops following a load whose period is longer than its window', () => {
