@@ -102,6 +102,9 @@ describe('one number', () => {
     const fleet = await WaveFleet.start(PATHS, WAVES);
     await release(fleet, '2');
     expectReleases(fleet, { a: 2, b: 1, 'south/c': 1 });
+    expect(applicationAt(fleet, 'b').version).toBe(1);
+    await changeValue(fleet, 'b', 'x');
+    expect(history(applicationAt(fleet, 'b'))).toEqual(['1 apply worked', '1 settings worked']);
     fleet.cutOff('b');
     await release(fleet, '3');
     expectReleases(fleet, { a: 3, b: 1, 'south/c': 1 });

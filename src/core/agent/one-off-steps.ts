@@ -24,7 +24,7 @@ export function skipMigration(instance: InstanceOnNode, desired: DesiredState, n
   if (later === undefined) return false;
   const exit = { exitCode: 0, reason: '', attempts: 0 };
   instance.runtimeAssignment = instance.assignment;
-  instance.warning = `skipped, because release ${later} has migrated the data`;
+  instance.warning = `skipped, because the migration of version ${later} has run on the data`;
   desired.saveFinalExit(instance, exit);
   instance.reportFinalExit(exit, nowMs);
   return true;

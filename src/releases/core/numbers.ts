@@ -1,7 +1,10 @@
 /** Looks up the release to which a service or an instance belongs (releases/one-number). */
+
 import { isAbsent } from '../../core/model/spec/membership.ts';
 import type { InstanceRecord, ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import type { StateContext } from '../../services/applications/core/members.ts';
+import { someMember } from '../../services/applications/core/members.ts';
 import { entriesOf, findHistory, type Revision, revisionsIn, subjectOf } from './history.ts';
 
 /** The release that the service should run at this orchestrator. */
@@ -42,4 +45,15 @@ export function releaseOfInstance(state: OrchestratorState, instance: InstanceRe
 
 export function commitOfRelease(state: OrchestratorState, subject: string, release: number | null) {
   return entriesOf(state, subject).findLast(({ version }) => version === release)?.commit;
+}
+
+/** Like `releaseOf`, but a site stays on its active release until the next switch has begun. */
+export function shownReleaseOf(state: OrchestratorState, service: ServiceRecord): number {
+  const { active } = findHistory(state, subjectOf(service)) ?? {};
+  const isWaiting = service.owner === 'parent' && someMember({ state }, service, hasYetToSwitch);
+  return (isWaiting && active) || releaseOf(state, service);
+}
+
+function hasYetToSwitch(_: StateContext, { pendingSwitch, rejected }: ServiceRecord): boolean {
+  return pendingSwitch !== undefined || rejected?.isPostponed === true;
 }

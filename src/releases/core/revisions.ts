@@ -99,10 +99,8 @@ export function followRevisions(state: OrchestratorState, atMs: number, changes:
     if (service && !service.deleting && !isRecorded(state, service)) due.add(subjectOf(service));
   }
   for (const subject of due) {
-    const services = servicesOf(state, subject);
-    const last = revisionsIn(entriesOf(state, subject)).at(-1);
-    const changed = services.filter((one) => last?.generations[one.key] !== generationIn(one));
-    const step = { state, subject, services, changed, last, atMs, changes };
+    const step = stepOf(state, subject, atMs, changes);
+    const { last, services } = step;
     if (services[0]?.owner === 'parent') followParent(step);
     else if (services[0] && services[0].application === undefined) followLone(step, services[0]);
     else if (last) amend(step, findRestoredRelease(step) ?? last.version);
@@ -118,6 +116,18 @@ interface RevisionStep {
   readonly last: Revision | undefined;
   readonly atMs: number;
   readonly changes: Changes;
+}
+
+function stepOf(
+  state: OrchestratorState,
+  subject: string,
+  atMs: number,
+  changes: Changes,
+): RevisionStep {
+  const services = servicesOf(state, subject);
+  const last = revisionsIn(entriesOf(state, subject)).at(-1);
+  const changed = services.filter((one) => last?.generations[one.key] !== generationIn(one));
+  return { state, subject, services, changed, last, atMs, changes };
 }
 
 function generationIn(service: ServiceRecord): number | undefined {
@@ -164,7 +174,7 @@ function isSameRelease(members: readonly StoredMember[], others: readonly Stored
 /** A site follows the release of its parent, unless it has rolled that back. */
 function followParent(step: RevisionStep): void {
   const { atMs: createdAtMs, changed, changes, last, services, state, subject } = step;
-  const { assigned, entries = [] } = findHistory(state, subject) ?? {};
+  const { active, assigned, entries = [] } = findHistory(state, subject) ?? {};
   const rejected = services.find((one) => one.rejected)?.rejected;
   const generations = generationsOf(state, subject);
   // A release that has to wait is only set aside.
@@ -177,7 +187,12 @@ function followParent(step: RevisionStep): void {
     storeEntries(state, subject, entries.with(-1, { ...entry, ...assigned, amendments }));
     announce(state, subject, changes);
   } else if (version !== 0 && version === last?.version) amend(step, version);
-  else {
+  else if (version === active && version < (last?.version ?? 0) && !services.some(isUndone)) {
+    // To deliver a setting, the parent has taken back a release that was only staged here.
+    const end = entries.findLastIndex((one) => one.version === version) + 1;
+    storeEntries(state, subject, end > 0 ? entries.slice(0, end) : entries);
+    amend(stepOf(state, subject, createdAtMs, changes), version);
+  } else {
     const reason = explainFailure(step);
     const isReturn = rejected !== undefined || version < (last?.version ?? 0);
     const added = {
@@ -192,6 +207,10 @@ function followParent(step: RevisionStep): void {
     } as const;
     addEntry(state, subject, added, changes);
   }
+}
+
+function isUndone({ parentOrders, rejected }: ServiceRecord): boolean {
+  return (rejected ?? parentOrders?.undone) !== undefined;
 }
 
 /** The release to which the changed members have returned, if they have. */

@@ -100,7 +100,8 @@ async function openShops(sites: readonly string[]) {
 test('a migration stays where it works, and the failing shop keeps its data', async () => {
   const shops = await openShops(['graz', 'ulm']);
   const { apply, attempt, fleet, listBeforeUpdate, query, tendril, untilShown, untilTill } = shops;
-  const SKIPPED = /shop-migrate.*COMPLETED.*skipped, because release 3 has migrated the data/;
+  const SKIPPED =
+    /shop-migrate.*COMPLETED.*skipped, because the migration of version 3 has run on the data/;
   await succeeds(apply(projectOf(1, 'nothing')));
   await succeeds(apply(projectOf(1, 'nothing_else')));
   expect(await listBeforeUpdate('ulm')).toEqual([]);

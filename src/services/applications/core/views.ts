@@ -14,9 +14,9 @@ import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { HistoryEntry, StoredMember } from '../../../releases/core/history.ts';
-import { revisionsIn } from '../../../releases/core/history.ts';
 import type { ListedRevision } from '../../../releases/core/history-rows.ts';
 import { listHistory } from '../../../releases/core/history-rows.ts';
+import { shownReleaseOf } from '../../../releases/core/numbers.ts';
 import { isServing, serviceView } from '../../reconcile/core/service-views.ts';
 import { phaseOfApplication } from './application-phase.ts';
 import { kindOfMember } from './member-requests.ts';
@@ -37,13 +37,14 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     .map((one) => serviceView(one, context))
     .filter(({ phase }) => phase !== 'TERMINATED');
   const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
+  const [member] = context.state.servicesOfApplication(name);
   const { phase, reason } = phaseOfApplication(services);
   return {
     name,
     labels,
     owner: level === 0 ? 'user' : 'parent',
     level: level || undefined,
-    version: revisionsIn(history).at(-1)?.version ?? 0,
+    version: member ? shownReleaseOf(context.state, member) : (current?.version ?? 0),
     phase,
     reason: reason || explainUnfollowedValues(context.state, name),
     failedUpdate: findFailedUpdate(history),

@@ -18,7 +18,7 @@ import { explainFullNamespace } from '../../../core/quotas/instance-limit.ts';
 import { subjectOf } from '../../../releases/core/history.ts';
 import type { ListedRevision } from '../../../releases/core/history-rows.ts';
 import { listHistory } from '../../../releases/core/history-rows.ts';
-import { findRevisionOf, releaseOf } from '../../../releases/core/numbers.ts';
+import { findRevisionOf, shownReleaseOf } from '../../../releases/core/numbers.ts';
 import { isServiceMember } from '../../applications/core/member-requests.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { readMembers } from '../../applications/core/records.ts';
@@ -55,7 +55,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     labels: service.labels,
     owner: service.owner,
     application: service.application,
-    generation: releaseOf(context.state, service),
+    generation: shownReleaseOf(context.state, service),
     revisedAtMs: currentVersion(service)?.createdAtMs,
     phase,
     reason:
