@@ -375,7 +375,7 @@ class StateImporter {
         ? state.serviceOfAssignment(key.slice(PARENT.length))
         : state.services.get(key);
       if (!service || !state.children.has(child ?? '')) return [];
-      const number = Number(/\d+$/.exec(id)?.[0]);
+      const number = Number(/\d{1,15}$/.exec(id)?.[0]);
       const version = { service: service.key, generation: service.generation };
       const unmoved = { replaces: null, target: null, avoid: null };
       return [

@@ -19,7 +19,7 @@ export function parseReleaseChoice(
   if (/^[1-9]\d{0,5}$/.test(to)) return Number(to);
   if (/^[0-9a-f]{7,64}$/i.test(to)) return { commit: to.toLowerCase() };
   if (!DATE_PATTERN.test(to)) return undefined;
-  const [, offset] = /:.*(Z|[+-].*)$/.exec(to) ?? [];
+  const [offset] = /(?:Z|[+-]\d\d:\d\d)$/.exec(to) ?? [];
   const local = offset ? to.slice(0, -offset.length) : to;
   const end = `${local}${'YYYY-MM-DDT23:59:59.999'.slice(local.length)}`;
   try {
