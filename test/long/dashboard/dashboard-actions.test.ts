@@ -346,7 +346,8 @@ test('shows an application with its sites and history, and operates it as a whol
   await confirmAction(await openDialog(page, 'Start'));
   await untilState('running');
   await confirmAction(await openDialog(page, 'Restart'));
-  await rowsWith(page, 'services', /^shop-tillrunning1 of 1process4/).waitFor();
+  await versions.filter({ hasText: 'Version 1currentrestarted' }).waitFor();
+  await rowsWith(page, 'services', /^shop-tillrunning1 of 1process1/).waitFor();
 
   const target = { ...(await site.target('root')), token: await site.token('root', 'viewer') };
   const viewer = await browser.open(target, { viewport: PHONE });

@@ -120,7 +120,7 @@ test('a rollback offers the snapshot from before the update, and does not restor
   expect(await readLog('relative')).toBe('1 1');
 
   await apply('relative', '2');
-  await untilShown('history relative --site ulm', /^2 +current/m);
+  await untilShown('history relative --site ulm', /^3 +current/m);
   expect(findOffer(await tendril('describe relative'))).toBeUndefined();
   const manual = findOffer(await tendril('rollback relative --wait'));
   expect(await readLog('relative')).toBe('1 1 2 1');

@@ -157,7 +157,10 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
   await logs().toContain('db://hunter2@Neu-Ulm/own');
   await team.sync('till', { state: 'synced' });
   const application = await team.application('till');
-  expect(application.versions).toMatchObject([{ author: 'deployer', commit: { id } }]);
+  expect(application.versions).toMatchObject([
+    { author: 'deployer', commit: { id } },
+    { version: 1, setting: 'the value CITY of site/ulm' },
+  ]);
   expect(JSON.stringify(application)).not.toContain('hunter2');
 });
 
