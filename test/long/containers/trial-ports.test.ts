@@ -8,13 +8,13 @@ import { startDeployment } from '../../rig/deployment.ts';
 import { startDockerRig } from '../../rig/docker.ts';
 import { inOwnNetwork } from '../../rig/own-network.ts';
 
-const projectOf = (script: string) => ({
+const projectOf = (script: string, port: number) => ({
   name: 'shop',
   services: {
     till: {
       image: 'till:1',
       stop_grace_period: '100ms',
-      ports: ['8443:443', '8080:80'],
+      ports: [`${port + 1}:443`, `${port}:80`],
       command: ['sh', '-c', script],
       'x-tendril': { update: { provenAfter: '3s', deadline: '8s' } },
     },
@@ -26,6 +26,8 @@ const serve = (text: string, address = '80') =>
 
 inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
   test.each(['builtin', 'engine'])('with the backend %s', { timeout: 300_000 }, async (backend) => {
+    // The two runs share a network, in which the first leaves its forwarding rules.
+    const port = backend === 'builtin' ? 8080 : 8090;
     const engine = await startDockerRig({ place: { command: [] } });
     onTestFinished(() => engine.stop());
     const site = await startDeployment({
@@ -41,12 +43,12 @@ inOwnNetwork('a release must keep its ports open', import.meta.filename, () => {
     await engine.makeBusyboxImage('till:1');
     expect(await site.cli('image', 'push', 'till:1')).toMatchObject({ exitCode: 0 });
     const release = async (script: string) => {
-      writeFileSync(join(site.directory, 'compose.yaml'), JSON.stringify(projectOf(script)));
+      writeFileSync(join(site.directory, 'compose.yaml'), JSON.stringify(projectOf(script, port)));
       const { exitCode, stderr } = await site.cli('apply', '-f', 'compose.yaml', '--wait');
       return `${exitCode} ${stderr}`;
     };
     const servesTwo = async () => {
-      const { stdout } = await promisify(execFile)('curl', ['-sm1', 'http://127.0.0.1:8080']);
+      const { stdout } = await promisify(execFile)('curl', ['-sm1', `http://127.0.0.1:${port}`]);
       return stdout.trim() === 'two';
     };
 

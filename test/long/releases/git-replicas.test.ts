@@ -42,7 +42,7 @@ test('a follower takes the webhook, and a new leader keeps a rollback', OPTIONS,
   team.at = await group.leader(leader);
   await team.sync('shop', { state: 'rolled-back', version: 2 });
   const id = commit('three');
-  await team.sync('shop', { state: 'synced', version: 4, commit: { id } });
+  await team.sync('shop', { state: 'synced', version: 3, commit: { id } });
 });
 
 test('an encrypted value works after a rotation and a restore', OPTIONS, async () => {
