@@ -441,7 +441,7 @@ describe('volumes/no-earlier-migration', () => {
     expect(run(node, earlier)).toBe(false);
     expect(node.report(earlier.id)).toMatchObject({
       state: 'COMPLETED',
-      reason: 'skipped, because the migration of version 2 has run on the data',
+      reason: 'skipped: version 2 has run a later migration',
     });
     expect(node.rebooted().report(earlier.id).state).toBe('COMPLETED');
   });

@@ -24,7 +24,7 @@ export function skipMigration(instance: InstanceOnNode, desired: DesiredState, n
   if (later === undefined) return false;
   const exit = { exitCode: 0, reason: '', attempts: 0 };
   instance.runtimeAssignment = instance.assignment;
-  instance.warning = `skipped, because the migration of version ${later} has run on the data`;
+  instance.warning = `skipped: version ${later} has run a later migration`;
   desired.saveFinalExit(instance, exit);
   instance.reportFinalExit(exit, nowMs);
   return true;

@@ -100,8 +100,7 @@ async function openShops(sites: readonly string[]) {
 test('a migration stays where it works, and the failing shop keeps its data', async () => {
   const shops = await openShops(['graz', 'ulm']);
   const { apply, attempt, fleet, listBeforeUpdate, query, tendril, untilShown, untilTill } = shops;
-  const SKIPPED =
-    /shop-migrate.*COMPLETED.*skipped, because the migration of version 3 has run on the data/;
+  const SKIPPED = /shop-migrate.*COMPLETED.*skipped: version 3 has run a later migration/;
   await succeeds(apply(projectOf(1, 'nothing')));
   await succeeds(apply(projectOf(1, 'nothing_else')));
   expect(await listBeforeUpdate('ulm')).toEqual([]);
