@@ -103,7 +103,7 @@ async function apply(manifest: object, flags = ''): Promise<void> {
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'tendril-reboot-'));
   await chmod(folder, 0o755);
-  const setUp = `debootstrap --variant=minbase --include=systemd,systemd-sysv bookworm box
+  const setUp = `debootstrap --variant=minbase --include=systemd,systemd-sysv,libatomic1 bookworm box
     chmod 755 box; mkdir opt; install -d -o 65534 home; install -m 666 /dev/null box/srv/notes
     tar -xf ${await buildPackage('npm', folder)} -C opt; cp ${process.execPath} opt/node
     ip netns add ${NETWORK}; ip -n ${NETWORK} link set lo up`;
