@@ -177,12 +177,15 @@ function mayResume(plan: ServicePlan): boolean {
   return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
 }
 
-/** Whether the member's programs have been started, and none is ready. */
+/** Whether programs have started and none is ready. After a crash, predecessors do not count. */
 function isDown(plan: ServicePlan): boolean {
   const active = plan.kept.filter((one) => !one.isStaging);
   const hasStarted = (one: InstanceRecord) =>
     plan.hasCurrentVersion(one) && isActiveOnNode(plan, one) && !!reportOf(plan, one)?.hasRun;
-  return active.some(hasStarted) && !active.some((one) => plan.isReady(one));
+  const started = active.filter(hasStarted);
+  const hasCrashed = started.some((one) => reportOf(plan, one)?.restarts);
+  const counted = active.filter((one) => !hasCrashed || plan.hasCurrentVersion(one));
+  return started.length > 0 && !counted.some((one) => plan.isReady(one));
 }
 
 /** With `update.rollback: manual`, a program may migrate its data while it starts. */
