@@ -168,7 +168,8 @@ function mayResume(plan: ServicePlan): boolean {
   if (members.every(isRestored)) return true;
   if (awaitsStaging(plan)) return false;
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
-  if (!isHeld && members.some(isDown) && !members.some(mayBeMigrating)) return true;
+  const isOpen = isUrgent(plan.service) || !plan.context.local(SiteClock).findWindowHold();
+  if (!isHeld && isOpen && members.some(isDown) && !members.some(mayBeMigrating)) return true;
   // Only an operator can tell a migration that hangs from one that is still working.
   const isBlocking = (one: ServicePlan) =>
     awaitsVerdict(one) || awaitsTrialDownload(one) || !hasWorked(one.service);
