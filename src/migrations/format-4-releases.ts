@@ -35,6 +35,7 @@ import { isOfParent } from '../services/applications/core/site-history.ts';
 import { activeSpecOf, hasHeldMember } from '../services/maintenance/core/switches.ts';
 import { currentVersion, specOf, versionOf } from '../services/rollouts/core/versions.ts';
 import { withRowsForRollback } from '../services/values/core/rollouts.ts';
+import { SiteReplay } from './format-4-sites.ts';
 
 /** The versions that format 4 kept, besides the last one that had worked. */
 const KEPT_VERSIONS = 10;
@@ -44,12 +45,14 @@ const UNKNOWN = Number.MAX_SAFE_INTEGER;
 
 export class ReleaseReplay {
   readonly #state: OrchestratorState;
+  readonly #sites: SiteReplay;
   /** At a site: the generations that have worked together, by the key of the application. */
   readonly #worked = new Map<string, readonly HistoryEntry[]>();
 
   /** `state` has been restored from the snapshot. */
   constructor(state: OrchestratorState) {
     this.#state = state;
+    this.#sites = new SiteReplay(state);
     for (const record of state.resourcesOf(APPLICATION_KIND)) {
       // The cast is safe: in format 4, the spec of an application is its list of versions.
       const entries = record.spec as readonly HistoryEntry[];
@@ -72,6 +75,7 @@ export class ReleaseReplay {
   finish(atMs: number): void {
     const state = this.#state;
     const changes = new Changes();
+    this.#sites.finish();
     for (const { name } of state.resourcesOf(APPLICATION_KIND))
       if (isOfParent(name)) {
         const entries = (this.#worked.get(name) ?? []).map((one) => ({ ...one, version: 0 }));
@@ -88,19 +92,19 @@ export class ReleaseReplay {
 
   #applyAsBefore(logged: LoggedCommand): AppliedChanges {
     const state = this.#state;
-    const { command } = logged;
-    if (command.type !== 'request') return apply(state, logged);
+    const [{ command }, { handle }] = [logged, this.#sites];
+    if (command.type !== 'request') return apply(state, logged, handle);
     const { request } = command;
     if (request.type === 'pinSite' || request.type === 'steerRollout') {
       const service = request.kind === 'Service' && state.services.get(request.name);
       if (service) this.#listVersions(service);
     }
     if (request.type !== 'rollbackService' && request.type !== 'rollbackApplication')
-      return apply(state, logged);
+      return apply(state, logged, handle);
     const { name } = request;
     const given = request.to as number | undefined; // format 4 had only numbers
     const rollBackTo = (to: number) =>
-      apply(state, { ...logged, command: { ...command, request: { ...request, to } } });
+      apply(state, { ...logged, command: { ...command, request: { ...request, to } } }, handle);
     if (request.type === 'rollbackApplication') {
       const subject = `application/${name}`;
       if (!isOfParent(name)) return rollBackTo(findEntry(entriesOf(state, subject), given));

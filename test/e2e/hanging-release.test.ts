@@ -1,11 +1,13 @@
-/** A release that never becomes ready, and its fix, with real processes (ADR 0150). */
+/** A release that never becomes ready, and its fix, with real processes (ADR 0066). */
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
 
 test('a fix says why it waits, and --now ends that wait after a power cut', async () => {
   const edge = await startDeployment({ clusters: { ulm: 1 } });
   onTestFinished(() => edge.close());
-  const till = { replicas: 'per-site', update: { provenAfter: '1s', deadline: '10m' } } as const;
+  // Such a program may be migrating its data, so only an urgent fix interrupts it.
+  const update = { provenAfter: '1s', deadline: '10m', rollback: 'manual' } as const;
+  const till = { replicas: 'per-site', update } as const;
   const untilStatus = (text: RegExp) =>
     edge.until(
       `the rollout shows ${text}`,

@@ -181,7 +181,7 @@ describe('at one site', () => {
       { db: '1', till: '1', web: 'slow' },
     ],
     [{ web: 'bad' }, { web: 'slow' }],
-  ])('postponement/no-wait-for-fix: %j fails while %j downloads', async (bad, fix) => {
+  ])('site/no-wait-for-fix: %j fails while %j downloads', async (bad, fix) => {
     const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     const working = 'db' in bad ? FIRST : { web: '1' };
     await fleet.apply(working);

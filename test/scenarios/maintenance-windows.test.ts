@@ -193,7 +193,7 @@ describe('a switch that has begun', () => {
   it.each([
     [NEXT, NEXT],
     [{ ...NEXT, till: 'bad' }, FIRST],
-  ])('maintenance/no-overlapping-switches: %j ends before the next one', async (tried, result) => {
+  ])('site/finish-first: %j ends before the next one', async (tried, result) => {
     const { becomes, fleet, skipHours } = await beginSwitch(tried);
     await fleet.apply({ ...NEXT, till: '3' });
     await becomes(result, MINUTE);

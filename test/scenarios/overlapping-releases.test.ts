@@ -1,4 +1,4 @@
-/** Releases that arrive at a site before it has judged the previous one (ADR 0150). */
+/** Releases that arrive at a site before it has judged the previous one (ADR 0066). */
 
 import { describe, expect, test } from 'vitest';
 import { LockingPrograms } from '../../src/sim/locking-programs.ts';
@@ -26,17 +26,20 @@ async function play(layout: ShopLayout, ...steps: ReleaseStep[]): Promise<Releas
 
 describe.each(LAYOUTS)('at $site', (layout) => {
   describe.each(['hangs 2', '2 hangs'] as const)('after the release "%s"', (release) => {
-    test('an urgent fix does not wait for the deadline', async () => {
-      // A database that is down makes way for any fix, unless it may be migrating its data.
-      const own = release === 'hangs 2' ? ({ ...layout, rollback: 'manual' } as const) : layout;
-      const shop = await play(own, [release, 5], ['3 3', 5]);
+    test('a fix does not wait for the deadline', async () => {
+      const shop = await play(layout, [release, 5], ['3 3', 15]);
+      expect(shop.versions).toBe('3 3');
+    });
+
+    test('site/spare-migrations: only an urgent fix interrupts a manual release', async () => {
+      const shop = await play({ ...layout, rollback: 'manual' }, [release, 5], ['3 3', 5]);
       expect(shop.versions).toContain('hangs');
       expect(shop.fleet.site(layout.site)?.reason).toContain('apply --now');
       await shop.play(['expedite', 15]);
       expect(shop.versions).toBe('3 3');
     });
 
-    test('postponement/no-wait-for-fix: the rollback ends before a slow fix is staged', async () => {
+    test('site/no-wait-for-fix: a fix that cannot be staged', async () => {
       const shop = await play(layout, [release, 1], ['slow slow', 2], ['offline', AFTER_DEADLINE]);
       expect(shop.versions).toBe('1 1');
       shop.finishDownloads();
@@ -44,7 +47,7 @@ describe.each(LAYOUTS)('at $site', (layout) => {
       expect(shop.versions).toBe('slow slow');
     });
 
-    test('postponement/no-lasting-mix: an urgent fix that cannot be staged', async () => {
+    test('site/no-wait-for-fix: an urgent fix that cannot be staged', async () => {
       const shop = await play(layout, [release, 5], ['slow slow', 1], ['expedite', 2]);
       await shop.play(['offline', AFTER_DEADLINE]);
       expect(shop.versions).toBe('1 1');
@@ -108,7 +111,7 @@ describe('a rollback that has to download its image again', () => {
   }
 
   test.each([false, true])('outlasts a fix that is paused (progress: %s)', async (progress) => {
-    await expectRestoredAfter(5.5, await beginRollback(progress, ['3 3', 1], ['pause', 0]));
+    await expectRestoredAfter(5.5, await beginRollback(progress, ['slow 3', 1], ['pause', 0]));
   });
 
   test('outlasts an urgent fix that is slow too, as long as the download advances', async () => {
@@ -123,24 +126,31 @@ describe('a rollback that has to download its image again', () => {
     expect(shop.versions).toBe('4 4');
   });
 
-  test('continues after a long power cut', async () => {
+  test('makes way for a fix at once', async () => {
     const shop = await beginRollback(false);
-    await shop.play(['3 3', 1]);
+    await shop.play(['3 3', 15]);
+    expect(shop.versions).toBe('3 3');
+  });
+
+  async function beginSecondTurn(): Promise<ReleasingShop> {
+    const shop = await beginRollback(false, ['slow 3', 1]);
+    shop.finishDownloads();
+    await shop.fleet.run(DEADLINE_SECONDS);
+    expect(shop.versions).not.toContain('slow');
+    return shop;
+  }
+
+  test('gives a slow fix a second turn once it has stalled for five deadlines', async () => {
+    const shop = await beginSecondTurn();
+    await shop.fleet.run(5 * DEADLINE_SECONDS);
+    expect(shop.versions).toBe('slow 3');
+  });
+
+  test('does not count a long power cut as a stall', async () => {
+    const shop = await beginSecondTurn();
     await shop.cutPower(6 * DEADLINE_SECONDS);
     await shop.fleet.run(DEADLINE_SECONDS);
-    expect(shop.versions).not.toContain('3');
-  });
-
-  test('makes way for a fix after five deadlines', async () => {
-    const shop = await beginRollback(false, ['3 3', 1]);
-    await shop.fleet.run(5.5 * DEADLINE_SECONDS);
-    expect(shop.versions).toBe('3 3');
-  });
-
-  test('makes way for an urgent fix after one deadline', async () => {
-    const shop = await beginRollback(false, ['3 3', 1]);
-    await shop.play(['expedite', AFTER_DEADLINE]);
-    expect(shop.versions).toBe('3 3');
+    expect(shop.versions).not.toContain('slow');
   });
 });
 

@@ -15,6 +15,7 @@ import { jsonSizeOf } from '../../core/model/messages/json-size.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState, StatePart } from '../../core/orchestrator/state/state.ts';
 import { releaseLimits } from './limits.ts';
+import type { SiteRecord } from './site-record.ts';
 
 /** A member as plain JSON. The spec of a service is in its stored form. */
 export interface StoredMember {
@@ -76,6 +77,8 @@ export interface ReleaseHistory {
   assigned?: Pick<HistoryEntry, 'version' | 'commit'> | undefined;
   /** The last release to which all members on the own nodes have switched. */
   active?: number | undefined;
+  /** At a site: the state of its state machine, apart from the versions of the members. */
+  site?: SiteRecord | undefined;
   pendingSettings?: readonly PendingSetting[] | undefined;
 }
 

@@ -6,6 +6,7 @@ import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import type { StateContext } from '../../services/applications/core/members.ts';
 import { someMember } from '../../services/applications/core/members.ts';
 import { entriesOf, findHistory, type Revision, revisionsIn, subjectOf } from './history.ts';
+import { isQueued } from './site-record.ts';
 
 /** The release that the service should run at this orchestrator. */
 export function releaseOf(state: OrchestratorState, service: ServiceRecord): number {
@@ -54,6 +55,6 @@ export function shownReleaseOf(state: OrchestratorState, service: ServiceRecord)
   return (isWaiting && active) || releaseOf(state, service);
 }
 
-function hasYetToSwitch(_: StateContext, { pendingSwitch, rejected }: ServiceRecord): boolean {
-  return pendingSwitch !== undefined || rejected?.isPostponed === true;
+function hasYetToSwitch({ state }: StateContext, service: ServiceRecord): boolean {
+  return service.pendingSwitch !== undefined || isQueued(state, service);
 }

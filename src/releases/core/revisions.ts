@@ -33,6 +33,7 @@ import {
 import { listCurrentMembers } from './lone-services.ts';
 import { commitOfRelease, releaseOfGeneration, releaseOfInstance } from './numbers.ts';
 import { ChangedSettings, describeSetting } from './settings.ts';
+import { isLagging } from './site-record.ts';
 
 /** The subjects to whose histories one log entry has added a revision. */
 export class RevisedSubjects extends Set<string> {}
@@ -175,12 +176,12 @@ function isSameRelease(members: readonly StoredMember[], others: readonly Stored
 function followParent(step: RevisionStep): void {
   const { atMs: createdAtMs, changed, changes, last, services, state, subject } = step;
   const { active, assigned, entries = [] } = findHistory(state, subject) ?? {};
-  const rejected = services.find((one) => one.rejected)?.rejected;
+  const isBehind = services.some(isLagging);
   const generations = generationsOf(state, subject);
-  // A release that has to wait is only set aside.
-  if (rejected && revisionsIn(entries).some((one) => isEqual(one.generations, generations))) return;
+  // A release that is only queued has no entry yet.
+  if (isBehind && revisionsIn(entries).some((one) => isEqual(one.generations, generations))) return;
   const version =
-    (rejected ? (findRestoredRelease(step) ?? last?.version) : assigned?.version) ?? 0;
+    (isBehind ? (findRestoredRelease(step) ?? last?.version) : assigned?.version) ?? 0;
   const entry = entries.at(-1);
   if (entry?.version === 0 && changed.length === 0) {
     const amendments = entry.amendments?.map((one) => ({ ...one, version }));
@@ -194,14 +195,14 @@ function followParent(step: RevisionStep): void {
     amend(stepOf(state, subject, createdAtMs, changes), version);
   } else {
     const reason = explainFailure(step);
-    const isReturn = rejected !== undefined || version < (last?.version ?? 0);
+    const isReturn = isBehind || version < (last?.version ?? 0);
     const added = {
       version,
       createdAtMs,
       cause: reason !== undefined ? 'failure' : isReturn ? 'rollback' : 'apply',
       sameAs: isReturn ? version : undefined,
       reason,
-      commit: rejected ? commitOfRelease(state, subject, version) : assigned?.commit,
+      commit: isBehind ? commitOfRelease(state, subject, version) : assigned?.commit,
       isSpread: services.some((one) => currentSpecOf(one).application?.isSpread),
       members: [],
     } as const;
@@ -209,8 +210,8 @@ function followParent(step: RevisionStep): void {
   }
 }
 
-function isUndone({ parentOrders, rejected }: ServiceRecord): boolean {
-  return (rejected ?? parentOrders?.undone) !== undefined;
+function isUndone(service: ServiceRecord): boolean {
+  return isLagging(service) || service.parentOrders?.undone !== undefined;
 }
 
 /** The release to which the changed members have returned, if they have. */

@@ -1,4 +1,6 @@
 /** Carries out a person's rollback of a service, and of an application at a site. */
+
+import { must } from '../../core/base/assert.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { ReleaseChoice } from '../../core/model/application-requests.ts';
@@ -13,13 +15,8 @@ import {
 import type { Changes, RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord, VersionRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import {
-  activeSpecOf,
-  awaitsSwitch,
-  setPendingAside,
-} from '../../services/maintenance/core/switches.ts';
+import { activeSpecOf, awaitsSwitch } from '../../services/maintenance/core/switches.ts';
 import { explainMissing, missingContents } from '../../services/reconcile/core/contents.ts';
-import { forgetUndoneRollback } from '../../services/rollouts/core/site-versions.ts';
 import { returnTo, specOf, versionOf } from '../../services/rollouts/core/versions.ts';
 import {
   entriesOf,
@@ -41,6 +38,8 @@ import {
   refuseUnknown,
   withoutRejected,
 } from './rollback-targets.ts';
+import { isLagging, isQueued, storeSiteRecord } from './site-record.ts';
+import { adoptWanted, unstage } from './wanted.ts';
 
 export const rollbackService: RequestHandler<'rollbackService'> = (
   state,
@@ -67,8 +66,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
     .filter((one) => one.version === version && one.outcome !== 'failed')
     .flatMap(({ generations }) => versionOf(service, generations[name] ?? 0) ?? [])
     .at(-1);
-  const reason = `requested by ${changes.actor ?? 'an operator'}`;
-  returnTo(state, service, { target, rendered, cause: 'rollback', reason, atMs }, changes);
+  returnTo(state, service, { target, rendered, cause: 'rollback', atMs }, changes);
   const origin = { version, sameAs: version, cause: 'rollback', createdAtMs: atMs } as const;
   addEntry(state, subject, { ...origin, isSpread: false, members: [] }, changes);
   changes.event(subject, `rolling back to version ${version}`);
@@ -163,7 +161,7 @@ export function findReturns(
   return returns;
 }
 
-/** The rollback holds until the parent assigns another revision (site-versions/rollback-holds). */
+/** The rollback holds until the parent assigns another release (site/rejection-holds). */
 export function rollBackAtSite(
   state: OrchestratorState,
   subject: string,
@@ -176,17 +174,18 @@ export function rollBackAtSite(
   if (!chosen.ok) return chosen;
   if (chosen.value.length === 0) return ok({ effect: 'unchanged', name });
   const services = servicesOf(state, subject);
-  // A release that waits has not failed. All members stage it again after the rollback.
   const held = services.find((one) => awaitsSwitch(state, one));
-  if (held) setPendingAside(state, held, atMs, changes);
-  const reason = `requested by ${changes.actor ?? 'an operator'}`;
+  if (held) unstage(state, held, atMs, changes);
+  // A release that waits has not failed. All members stage it after the rollback.
+  const isWaiting = services.some((one) => isQueued(state, one));
   for (const [service, target] of chosen.value) {
-    returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
-    forgetUndoneRollback(service);
+    returnTo(state, service, { target, cause: 'rollback', atMs }, changes);
+    adoptWanted(state, service, changes);
   }
-  // Members that had rolled back by themselves must not return to a later release alone.
-  for (const service of held ? [] : services)
-    if (service.application) service.rejected &&= { ...service.rejected, isRequested: true };
+  const reason = `requested by ${changes.actor ?? 'an operator'}`;
+  const rejection =
+    !isWaiting && services.some(isLagging) && ({ cause: 'request', reason } as const);
+  storeSiteRecord(state, must(services[0], 'a member'), rejection ? { rejection } : undefined);
   changes.event(subject, 'rolling back');
   return ok({ effect: 'changed', name });
 }

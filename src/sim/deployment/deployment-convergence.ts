@@ -18,6 +18,7 @@ import type {
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
 import { hasVolumes, volumePlaces } from '../../data/core/volumes.ts';
+import { isLagging } from '../../releases/core/site-record.ts';
 import { isOutdatedInstance } from '../../services/applications/core/members.ts';
 import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
 import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
@@ -270,9 +271,9 @@ function possibleNodes(
       const below = world.orchestrator(name);
       const { children, services } = coreOf(below).state;
       // The site would start its earlier version, which has other needs
-      // (site-versions/rollback-holds).
+      // (site/rejection-holds).
       const own = services.get(parentKey(service.service));
-      if (own?.rejected && own.parentVersion === instance.generation) return [];
+      if (own && isLagging(own) && own.wanted?.version === instance.generation) return [];
       return world
         .nodesOf(below)
         .filter(({ parent }) => isUsable(children.get(parent?.child ?? '')));

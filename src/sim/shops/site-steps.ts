@@ -1,5 +1,6 @@
 /** Steps that aim at one site: they change only that site, or cut it off at a chosen moment. */
 import { chance, pick } from '../../core/base/prng.ts';
+import { isLagging } from '../../releases/core/site-record.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { runTask } from './operator-steps.ts';
 import type { Round } from './round.ts';
@@ -76,6 +77,7 @@ export async function rollBackOffline(round: Round): Promise<void> {
   if (round.isUndisturbed && !hasRolledBack)
     throw new SimulationFailure(`${site.name} still runs ${version} after a rollback`);
   repair();
+  const repaired = recordAt(round, site, service);
   // Any other request for the service may make a new version, which ends the rollback.
   const isAlone =
     !round.has('restartService') && !round.has('rollback') && !round.has('changeOneShop');
@@ -83,7 +85,8 @@ export async function rollBackOffline(round: Round): Promise<void> {
     isAlone &&
     !isSuperseded &&
     hasRolledBack &&
-    recordAt(round, site, service)?.rejected &&
+    repaired &&
+    isLagging(repaired) &&
     (await round.waitAtMost(60_000, runsIt))
   )
     throw new SimulationFailure(`${site.name} has returned to ${version} after a rollback`);

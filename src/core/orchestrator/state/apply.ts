@@ -41,18 +41,23 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
   ...ORCHESTRATOR_FEATURES.map(({ commands }) => commands),
 );
 
-export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
+/** Only the replay of an earlier data format passes its own `handle`. */
+export function apply(
+  state: OrchestratorState,
+  { command, atMs }: LoggedCommand,
+  handle = applyCommand,
+): AppliedChanges {
   assert(!state.cache.isActive, 'no entry is applied while queries are cached');
   if (command.type === 'entryPart') {
     const whole = collectPart(state, command);
     return whole === undefined
       ? new Changes(undefined, undefined)
-      : apply(state, decodeCommand(whole));
+      : apply(state, decodeCommand(whole), handle);
   }
   const request = command.type === 'request' ? command : undefined;
   const changes = new Changes(request?.actor, request?.audit?.sender.trace);
   if (!request) noteDate(state, atMs); // a repeated request has to change nothing
-  applyCommand(state, command, atMs, changes);
+  handle(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
   followRevisions(state, atMs, changes);
   followRollouts(state, atMs, changes);
@@ -71,7 +76,7 @@ function noteDate(state: OrchestratorState, atMs: number): void {
   if (isClockSet(atMs)) state.lastDatedMs = atMs;
 }
 
-function applyCommand(
+export function applyCommand(
   state: OrchestratorState,
   command: Exclude<Command, EntryPart>,
   atMs: number,

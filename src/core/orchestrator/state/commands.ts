@@ -215,7 +215,7 @@ export type Decision =
   | { readonly do: 'deleteRemoved'; readonly service: string; readonly generation: number }
   /** Restores the last version that worked, because an earlier one than the current has failed. */
   | {
-      readonly do: 'postponeVersion';
+      readonly do: 'retreat';
       readonly service: string;
       readonly generation: number;
       readonly reason: string;
@@ -227,8 +227,8 @@ export type Decision =
       readonly generation: number;
       readonly siblings: readonly { readonly service: string; readonly generation: number }[];
     }
-  /** Continues with the postponed version. */
-  | { readonly do: 'resumeVersion'; readonly service: string; readonly generation: number }
+  /** Stages what the parent wants for the service and the rest of its application. */
+  | { readonly do: 'stageWanted'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */
   | {
       readonly do: 'failVersion';
@@ -249,8 +249,8 @@ interface CompletedVersion {
 const VERSION_DECISIONS = [
   'completeVersion',
   'failVersion',
-  'postponeVersion',
-  'resumeVersion',
+  'retreat',
+  'stageWanted',
   'beginSwitch',
   'deleteRemoved',
 ] as const;

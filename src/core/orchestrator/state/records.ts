@@ -12,7 +12,7 @@ import type { BackupOrders } from '../../model/messages/backup-orders.ts';
 import type { LinkSettings } from '../../model/messages/link-settings.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
-import type { Preemption, ServiceStop } from '../../model/messages/messages.ts';
+import type { Preemption, SentAssignment, ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { RolloutOrders } from '../../model/rollouts/orders.ts';
@@ -51,6 +51,14 @@ export interface VersionRecord {
   isParentFallback?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
+}
+
+export interface WantedVersion
+  extends Pick<SentAssignment, 'isFallback' | 'manualVersion' | 'restart' | 'sameReleaseSince'> {
+  /** The parent's number. */
+  readonly version?: number | undefined;
+  /** The key of its spec in `ServiceRecord.specs`. */
+  readonly generation: number;
 }
 
 export interface ServiceRecord {
@@ -133,10 +141,10 @@ export interface ServiceRecord {
   parentOrders?: RolloutOrders | undefined;
   /** The id of `parentStop`, once an operator has started the service here despite it. */
   overriddenStop?: number | undefined;
-  /** For a service of the parent: the restart number from its latest assignment. */
+  /** For a service of the parent: the number of the last restart that it has passed on. */
   parentRestart?: number | undefined;
   /** For a service of the parent: the highest version among its assignments. */
-  parentVersion?: number | undefined;
+  wanted?: WantedVersion | undefined;
   /** For a service of the parent: set until this site begins to activate the current version. */
   pendingSwitch?:
     | {
@@ -150,17 +158,6 @@ export interface ServiceRecord {
   mayBeHeld?: true | undefined;
   /** The version that passed this site's last trial, if its waves were still running. */
   soaking?: Pick<VersionRecord, 'generation' | 'parentVersion'> | undefined;
-  /** Set while this site has rolled back from the generation that the parent has assigned. */
-  rejected?:
-    | {
-        readonly generation: number;
-        readonly reason: string;
-        /** That generation has not failed, and the site returns to it (postponement.ts). */
-        readonly isPostponed?: true;
-        /** An operator has rolled the service's application back since. */
-        readonly isRequested?: true;
-      }
-    | undefined;
   /**
    * For a service of the parent: the volumes that the parent has recorded for this cluster (see
    * `SentAssignment.knownVolumes`).

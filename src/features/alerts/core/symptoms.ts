@@ -16,6 +16,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { findRevisionOf } from '../../../releases/core/numbers.ts';
+import { assignedGeneration, siteRecordOf } from '../../../releases/core/site-record.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
 import { haltsOnFailure } from '../../../services/applications/core/trials.ts';
 import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
@@ -190,7 +191,7 @@ function findFailedUpdate(
   { nowMs, state }: ViewContext,
 ): Finding | null {
   const type = 'UpdateFailed';
-  const { key, owner, rejected, versions } = service;
+  const { key, owner, versions } = service;
   // A site that rolls back by itself raises its own alert.
   const needsOperator = haltsOnFailure({ state }, service) || isInWaves(state, service);
   const halt = needsOperator ? storedHaltOf(state, service, state.instancesOf(key)) : '';
@@ -206,7 +207,8 @@ function findFailedUpdate(
   const what = setting ? `the change of ${setting}` : `version ${version}`;
   const rolledBack = (delayMs: number) =>
     ({ type, delayMs, reason: `${what} was rolled back: ${failed.reason}` }) as const;
-  if (rejected?.generation === failed.generation) return rolledBack(SITE_ROLLBACK_MS);
+  if (siteRecordOf(state, service).rejection && assignedGeneration(service) === failed.generation)
+    return rolledBack(SITE_ROLLBACK_MS);
   const current = currentVersion(service);
   // The rollback lies in the future if the clock was ahead at the time.
   const isRecent =

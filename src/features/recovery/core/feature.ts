@@ -135,7 +135,7 @@ function listAssignments(state: OrchestratorState): InventoryItem[] {
         id: assignment.id,
         service: service.service,
         spec: wantedSpec(service, assignment),
-        restart: service.parentRestart,
+        restart: service.wanted?.restart,
         pins: pinnedSitesIn(service.parentOrders),
         isStopped:
           service.parentStop !== undefined && service.parentStop.id !== service.overriddenStop,

@@ -9,9 +9,11 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addEntry, noteFailure, noteSuccess } from '../../../releases/core/revisions.ts';
 import { findLastGood, hasReleaseWorked } from '../../../releases/core/rollback-targets.ts';
-import { applySwitch } from '../../maintenance/core/switches.ts';
+import { isLagging, siteRecordOf, storeSiteRecord } from '../../../releases/core/site-record.ts';
+import { beginSoak, reopenTrial } from '../../../releases/core/soak.ts';
+import { retreat, stageWanted } from '../../../releases/core/wanted.ts';
+import { applySwitch, membersWith } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
-import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
 import { endPortTrials } from '../../rollouts/core/trial-ports.ts';
 import {
   applyVerdict,
@@ -19,7 +21,6 @@ import {
   isOnTrial,
   lastWorking,
 } from '../../rollouts/core/versions.ts';
-import { beginSoak, reopenTrial } from '../../waves/core/soak-failures.ts';
 import { checkMembers } from './check-members.ts';
 import { isRemoved } from './members.ts';
 import { historyOf, storeHistory, writeMember } from './records.ts';
@@ -45,10 +46,12 @@ export function applyVersionDecision(
   if (decision.do === 'deleteRemoved') {
     if (isRemoved(service))
       deleteService(state, { type: 'deleteService', name: key }, changes, atMs);
-  } else if (decision.do === 'postponeVersion')
-    postponeTrial(state, service, decision.reason, atMs, changes);
-  else if (decision.do === 'resumeVersion') resumeTrial(state, service, atMs, changes);
-  else if (decision.do === 'beginSwitch') applySwitch(state, service, decision, changes);
+  } else if (decision.do === 'retreat') retreat(state, service, decision.reason, atMs, changes);
+  else if (decision.do === 'stageWanted') {
+    // A rollback may have been committed since the decision.
+    if (!siteRecordOf(state, service).rejection)
+      stageWanted(state, membersWith(state, service), atMs, changes);
+  } else if (decision.do === 'beginSwitch') applySwitch(state, service, decision, changes);
   else if (currentVersion(service)?.outcome !== 'open') return;
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
   else applyCompletion(state, service, decision, atMs, changes);
@@ -101,7 +104,10 @@ function failTrial(
     [service, ...siblings].some((one) => isUnprovenSince(one, current.createdAtMs));
   if (service.owner === 'parent' || !isOfApplication) {
     if (decision.to ?? lastWorking(service)) noteFailure(state, service, reason, changes);
+    const isWanted = !membersWith(state, service).some(isLagging);
     returnAll();
+    if (isWanted && isLagging(service))
+      storeSiteRecord(state, service, { rejection: { cause: 'failure', reason } });
     return;
   }
   const versions = history.with(-1, { ...current, outcome: 'failed', reason });

@@ -25,25 +25,13 @@ import { ownInstancesOf, servingGenerationOf } from './switches.ts';
 /** A staging instance is created unplaced, and gets its place a round later if there is one. */
 const PLACEMENT_GRACE_MS = 5_000;
 
-/** Begins the switch if nothing holds it and all members are staged, and returns true if so. */
-export function decideSwitch(plan: ServicePlan): boolean {
-  const { context, decisions, generation, service } = plan;
-  if (!plan.awaitsSwitch || stopOf(service)) return false;
-  const hold = findHold(context, service);
-  if (hold) {
-    for (const { id } of plan.kept.filter((one) => plan.isHeld(one)))
-      context.observations.restartDeadline(id);
-    if (hold.cause !== 'lock') return false;
-  }
-  if (!canSwitch(plan)) return false;
-  const others = plan.siblings.filter((one) => one.awaitsSwitch);
-  if (!others.every(canSwitch)) return false;
-  const members = [plan, ...others];
-  if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0)
-    return false;
-  const siblings = others.map((one) => ({ service: one.service.key, generation: one.generation }));
-  decisions.push({ do: 'beginSwitch', service: service.key, generation, siblings });
-  return true;
+/** Whether all members could switch at once. Closes their locks as soon as they are staged. */
+export function isPrepared(plan: ServicePlan): boolean {
+  if (!plan.awaitsSwitch || stopOf(plan.service) || !canSwitch(plan)) return false;
+  const members = [plan, ...plan.siblings.filter((one) => one.awaitsSwitch)];
+  if (!members.every(canSwitch)) return false;
+  const isLocked = members.some((one) => awaitsLocks(one, firstToSwitch(one)));
+  return !isLocked && plan.decisions.length === 0;
 }
 
 /** The instances that the switch begins by replacing, removing or adding. */
@@ -124,7 +112,7 @@ export function makeWayForRepairs(plan: ServicePlan): void {
 
 /**
  * Drops the successors of an interrupted switch that are not ready. They may never be, and the next
- * switch needs their place, because an instance has only one successor (ADR 0150).
+ * switch needs their place, because an instance has only one successor (ADR 0066).
  */
 export function dropOvertakenSuccessors(plan: ServicePlan): void {
   const overtaken = findOvertaken(plan);

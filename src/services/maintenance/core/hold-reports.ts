@@ -4,7 +4,9 @@ import { showsProgress } from '../../../core/model/download-progress.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isQueued } from '../../../releases/core/site-record.ts';
 import { NOT_TRIED_YET } from '../../rollouts/core/site-progress.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { findHold, findUnstaged } from './holds.ts';
@@ -24,12 +26,15 @@ export function describeHold(service: ServiceRecord, context: ViewContext): Upda
 }
 
 /**
- * Attributes `problem` to the unfinished release if a later one has been set aside, because the
+ * Attributes `problem` to the unfinished release if a later one is queued, because the
  * parent would otherwise show it as a problem of that later one.
  */
-export function describeWaitingFix(service: ServiceRecord, problem: string): string | undefined {
-  if (!service.rejected?.isPostponed || currentVersion(service)?.outcome !== 'open')
-    return undefined;
+export function describeWaitingFix(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  problem: string,
+): string | undefined {
+  if (!isQueued(state, service) || currentVersion(service)?.outcome !== 'open') return undefined;
   const wait = 'waiting for the previous release (apply --now replaces it)';
   return reportedReason(problem ? `${wait}: ${problem}` : wait);
 }
@@ -43,7 +48,7 @@ export function reportHold(
 ): Partial<InstanceReport> {
   if (removal || generation) return {};
   const hold = describeHold(service, context);
-  const waiting = describeWaitingFix(service, reason);
+  const waiting = describeWaitingFix(context.state, service, reason);
   if (!hold) return waiting ? { reason: waiting } : {};
   return { hold, reason: hold.reason, ...NOT_TRIED_YET };
 }

@@ -2,12 +2,9 @@
  * What the log says about a site's switch to a new version (ADR 0110). Until the switch begins, a
  * service has a `pendingSwitch`, which names the version that serves meanwhile.
  *
- * Invariants:
+ * Invariant:
  *  - maintenance/switch-together: One log entry begins the switch for all members of an
  *    application, and no later hold interrupts it.
- *  - maintenance/no-overlapping-switches: A version that has to wait is set aside until the switch
- *    that is under way has ended, because the site could otherwise run a mix of versions for days.
- *    ADR 0150 has the exceptions.
  */
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
@@ -27,7 +24,7 @@ import {
   siblingsOf,
   someMember,
 } from '../../applications/core/members.ts';
-import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
+import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isOnTrial, versionOf } from '../../rollouts/core/versions.ts';
 import { ownScheduleOf } from './schedules.ts';
@@ -52,7 +49,7 @@ export function ownInstancesOf(state: OrchestratorState, { key }: ServiceRecord)
   return state.instancesOf(key).filter(isOwn);
 }
 
-function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean {
+export function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean {
   return activeAssignments(service).some(
     ({ activation, generation }) => activation === wanted && generation === undefined,
   );
@@ -102,7 +99,7 @@ export function servingVersionOf(service: ServiceRecord): VersionRecord | undefi
   return versionOf(service, service.pendingSwitch?.from ?? service.generation);
 }
 
-/** Whether the pending version has interrupted a trial or a rollback (ADR 0150). */
+/** Whether the pending version has interrupted a trial or a rollback (ADR 0066). */
 export function hasInterruptedSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!service.pendingSwitch || !isOnTrial(service)) return false;
   const isUnproven = ({ generation, isStaging }: InstanceRecord) =>
@@ -110,20 +107,6 @@ export function hasInterruptedSwitch(state: OrchestratorState, service: ServiceR
   return (
     servingVersionOf(service)?.outcome === 'open' || ownInstancesOf(state, service).some(isUnproven)
   );
-}
-
-/**
- * Whether another member has left the release that the service still serves on trial. A return to
- * the last working version needs no switch, so that member does not wait for the others.
- */
-export function hasSiblingReturned(state: OrchestratorState, service: ServiceRecord): boolean {
-  const serving = servingVersionOf(service);
-  if (serving?.outcome !== 'open') return false;
-  return siblingsOf(state, service).some((sibling) => {
-    const { cause, createdAtMs = 0, sameAs } = servingVersionOf(sibling) ?? {};
-    const isReturnByParent = cause === 'apply' && sameAs !== undefined;
-    return isReturnByParent && createdAtMs > serving.createdAtMs;
-  });
 }
 
 /** Whether any member of the service's application awaits its switch. */
@@ -168,28 +151,4 @@ export function isSwitching(state: OrchestratorState, service: ServiceRecord): b
   const own = ownInstancesOf(state, service).filter(({ lost }) => !lost);
   if (own.length === 0 || own.some(({ haltReason }) => haltReason !== undefined)) return false;
   return isOnTrial(service) || own.some((one) => one.isStaging || isOutdatedInstance(state, one));
-}
-
-/**
- * Makes the serving versions of the application current again. `decidePostponement` returns to the
- * pending versions once all members have settled.
- */
-export function setPendingAside(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  atMs: number,
-  changes: Changes,
-): void {
-  for (const member of pendingMembersOf(state, service)) {
-    const { generation, pendingSwitch, versions } = member;
-    if (!pendingSwitch || !versions?.some((one) => one.generation === pendingSwitch.from)) continue;
-    member.rejected = { generation, reason: 'another change is under way', isPostponed: true };
-    member.generation = pendingSwitch.from;
-    member.versions = versions.filter((one) => one.generation <= pendingSwitch.from);
-    if (servingGenerationOf(member) === undefined) member.isArriving = undefined;
-    member.pendingSwitch = undefined;
-    member.updatedAtMs = atMs;
-    recountReplicas(member);
-    changes.changedServices.add(member.key);
-  }
 }

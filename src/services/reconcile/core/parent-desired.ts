@@ -5,39 +5,29 @@ import { levelOf } from '../../../core/base/ids.ts';
 import { parentKey } from '../../../core/base/parent-key.ts';
 import type { SentAssignment } from '../../../core/model/messages/messages.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { changeOf, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { declareBackups } from '../../../data/core/backup-orders.ts';
 import { takeKnownVolumes } from '../../../data/core/data-decisions.ts';
 import {
+  findHistory,
   forgetHistory,
   openHistory,
   servicesOf,
   subjectOf,
 } from '../../../releases/core/history.ts';
-import {
-  type AssignedMember,
-  followParentApplication,
-  startFromAbsence,
-} from '../../applications/core/site-history.ts';
-import { applyVersionDecision } from '../../applications/core/verdicts.ts';
+import { isLagging } from '../../../releases/core/site-record.ts';
+import type { WantedChange } from '../../../releases/core/wanted.ts';
+import { followWanted, isWantedProgram, stageMember, want } from '../../../releases/core/wanted.ts';
+import { followParentApplication, startFromAbsence } from '../../applications/core/site-history.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
-import {
-  awaitsSwitch,
-  hasSiblingReturned,
-  isSwitching,
-  isUrgent,
-  membersWith,
-  pendingMembersOf,
-  setPendingAside,
-} from '../../maintenance/core/switches.ts';
 import { skipSilent } from '../../rollouts/core/silent-sites.ts';
-import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
-import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
-import { activeAssignments, recountReplicas } from './assignments.ts';
+import { unusedGeneration, versionOf } from '../../rollouts/core/versions.ts';
+import { activeAssignments, recountReplicas, wantedSpec } from './assignments.ts';
 import {
   addService,
   applicationKeyOf,
@@ -56,7 +46,21 @@ export function applyParentDesired(
   atMs: number,
   changes: Changes,
 ): void {
-  /** The assignments in this command, for each service that it changes. */
+  followAssignments(state, storeAssignments(state, command, atMs, changes), atMs, changes);
+}
+
+interface StoredAssignments {
+  /** The assignments in the command, for each service that it changes. */
+  readonly received: ReadonlyMap<ServiceRecord, readonly SentAssignment[]>;
+  readonly newIds: ReadonlySet<string>;
+}
+
+export function storeAssignments(
+  state: OrchestratorState,
+  command: ParentDesired,
+  atMs: number,
+  changes: Changes,
+): StoredAssignments {
   const received = new Map<ServiceRecord, SentAssignment[]>();
   const newIds = new Set(
     command.set.flatMap(({ id }) => (state.serviceOfAssignment(id) ? [] : id)),
@@ -77,28 +81,22 @@ export function applyParentDesired(
     finishAssignment(state, id, changes);
     if (!received.has(service)) received.set(service, []);
   }
-  const switching = [...received.keys()].filter((service) =>
-    membersWith(state, service).some((one) => isSwitching(state, one)),
-  );
-  followAssignments(state, received, newIds, atMs, changes);
-  for (const service of switching) {
-    const pending = pendingMembersOf(state, service);
-    // The trial would otherwise continue with a mix of two releases, and record it as working.
-    if (pending.some((one) => hasSiblingReturned(state, one))) continue;
-    if (pending.some((one) => awaitsSwitch(state, one)) && !pending.some(isUrgent))
-      setPendingAside(state, service, atMs, changes); // maintenance/no-overlapping-switches
-  }
   changes.hasNewNodeContents ||= state.upstream === null;
   state.upstream = { epoch: command.epoch, version: command.version };
+  return { received, newIds };
 }
 
+/** The log of an earlier data format is replayed with the rules that it was written under. */
+const SITE_RULES = { want, followWanted };
+export type SiteRules = typeof SITE_RULES;
+
 /** Updates the versions of the services in `received`, and then their applications. */
-function followAssignments(
+export function followAssignments(
   state: OrchestratorState,
-  received: ReadonlyMap<ServiceRecord, readonly SentAssignment[]>,
-  newIds: ReadonlySet<string>,
+  { newIds, received }: StoredAssignments,
   atMs: number,
   changes: Changes,
+  rules = SITE_RULES,
 ): void {
   const applications = new Set<string | undefined>();
   for (const [service, [sent]] of received) {
@@ -107,35 +105,110 @@ function followAssignments(
     // The parent may have deleted the service and applied another one with the same name
     // (reconcile/deleted-stays-deleted).
     if (sent && active.every(({ id }) => newIds.has(id))) {
-      service.versions = service.rejected = service.pendingSwitch = undefined;
+      service.versions = service.wanted = service.pendingSwitch = undefined;
       state.setApplication(service, applicationKeyOf(service.key, sent.spec));
       applications.add(service.application);
     }
     if (active.length > 0) service.deleting = false;
     else if (!service.deleting) markDeleting(service, changes);
   }
-  for (const subject of new Set([...received.keys()].map(subjectOf)))
+  const releases = new Map<string, number | undefined>();
+  for (const subject of new Set([...received.keys()].map(subjectOf))) {
     if (servicesOf(state, subject).every(({ versions }) => !versions))
       forgetHistory(state, subject);
-  for (const [service, assignments] of received)
-    endWithdrawnTrial(state, service, assignments, atMs, changes);
-  const updates: AssignedMember[] = [];
+    releases.set(subject, findHistory(state, subject)?.assigned?.version);
+  }
+  const demands = new Map<ServiceRecord, WantedChange>();
   for (const [service, assignments] of received) {
-    const { generation, rejected } = service;
     changes.changedServices.add(service.key);
     const [sent] = assignments;
     if (sent)
       startFromAbsence(state, service, { spec: specOfAssignment(sent.spec), atMs }, changes);
-    if (!service.deleting) followParentVersions(state, service, assignments, atMs, changes);
+    if (!service.deleting)
+      demands.set(service, followParentVersions(state, service, assignments, atMs, changes, rules));
     followParentRelease(state, service, assignments);
-    updates.push({ service, before: { generation, rejected } });
     recountReplicas(service);
     finishService(state, service.key, changes);
   }
-  for (const key of applications) {
-    const members = updates.filter(({ service }) => service.application === key);
-    if (key !== undefined) followParentApplication(state, { key, updates: members }, atMs, changes);
+  for (const key of applications)
+    if (key !== undefined) followParentApplication(state, key, atMs, changes);
+  for (const [subject, before] of releases) {
+    const isSameRelease = !!before && before === findHistory(state, subject)?.assigned?.version;
+    rules.followWanted(
+      state,
+      servicesOf(state, subject),
+      { demands, isSameRelease, atMs },
+      changes,
+    );
   }
+}
+
+/**
+ * Makes the highest version among the service's assignments its wanted version. Assignments with
+ * an earlier one stay on their program. `received` are the assignments that have just arrived.
+ */
+function followParentVersions(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  received: readonly SentAssignment[],
+  atMs: number,
+  changes: Changes,
+  rules: SiteRules,
+): WantedChange {
+  const sentById = new Map(received.map((sent) => [sent.id, sent]));
+  const active = activeAssignments(service);
+  const assignedVersion = ({ id, version }: AssignmentRecord) =>
+    sentById.get(id)?.version ?? version;
+  const highest = active.reduce((most, one) => Math.max(most, assignedVersion(one)), 0);
+  const newest = received.findLast(({ version = 0 }) => version === highest);
+  const before = service.generation;
+  const demand = newest ? rules.want(state, service, newest, atMs, changes) : 'nothing';
+  const isMoved = service.generation !== before || (demand !== 'nothing' && isLagging(service));
+  const behind = active.filter(({ generation }) => generation !== undefined);
+  for (const assignment of active) {
+    if (isMoved) assignment.generation ??= before;
+    const sent = sentById.get(assignment.id);
+    if (!sent) continue;
+    const isCurrent = assignedVersion(assignment) === highest || isWantedProgram(service, sent);
+    assignment.generation = isCurrent ? undefined : keepEarlierSpec(service, assignment, sent);
+    assignment.version = assignedVersion(assignment);
+  }
+  // These would otherwise be updated to a current version that they were never sent.
+  if (demand !== 'nothing' && behind.some(({ generation }) => generation === undefined))
+    stageMember(state, service, true, atMs, changes);
+  if (active.some(({ generation }) => generation === undefined)) return demand;
+  // The parent has removed the only assignments with the current version, such as a canary.
+  const latest = must(
+    active.find(({ version }) => version === highest),
+    'an assignment',
+  );
+  const { generation } = latest;
+  const spec = wantedSpec(service, latest);
+  rules.want(state, service, { spec, version: highest }, atMs, changes);
+  stageMember(state, service, true, atMs, changes);
+  for (const one of active) if (one.generation === generation) one.generation = undefined;
+  return 'retry';
+}
+
+/**
+ * Returns the generation for an assignment with an earlier version, and stores its spec if needed.
+ */
+function keepEarlierSpec(
+  service: ServiceRecord,
+  { generation, version }: AssignmentRecord,
+  sent: SentAssignment,
+): number {
+  if (generation !== undefined && version === sent.version && service.specs.has(generation)) {
+    const isRolledBack = versionOf(service, generation)?.sameAs !== undefined;
+    if (isRolledBack || isSameProgram(must(service.specs.get(generation), 'spec'), sent.spec))
+      return generation;
+  }
+  const spec = specOfAssignment(sent.spec);
+  for (const [known, stored] of service.specs)
+    if (known !== service.generation && changeOf(stored, spec) === 'none') return known;
+  const added = unusedGeneration(service);
+  service.specs.set(added, spec);
+  return added;
 }
 
 /** The assignments that stay on an earlier generation, as beside a canary, do not count. */
@@ -152,30 +225,6 @@ function followParentRelease(
       version: sent.release,
       commit: sent.commit,
     };
-}
-
-/**
- * Rolls back the version on trial if the parent has withdrawn it in favour of a program that this
- * site will not try again (site-versions/fallback-is-no-retry).
- */
-function endWithdrawnTrial(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  received: readonly SentAssignment[],
-  atMs: number,
-  changes: Changes,
-): void {
-  const { generation, key, parentVersion = 0 } = service;
-  const isRejected = (sent: SentAssignment) =>
-    (sent.version ?? 0) > parentVersion && findRejectedFallback(service, sent) !== undefined;
-  if (!isOnTrial(service) || isRollbackManual(service) || !received.some(isRejected)) return;
-  const reason = 'the parent has rolled it back';
-  applyVersionDecision(
-    state,
-    { do: 'failVersion', service: key, generation, reason },
-    atMs,
-    changes,
-  );
 }
 
 function findOrAddService(
@@ -233,7 +282,7 @@ function storeAssignment(
     assignment.lastCountChange = undefined;
   }
   service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
-  if (version >= (service.parentVersion ?? 0) || isForEachPlace(spec))
+  if (version >= (service.wanted?.version ?? 0) || isForEachPlace(spec))
     service.parentOrders = sent.orders;
   passOrderOn(state, assignment, sent.migration, changes);
   followParentStop(state, service, sent.stop, changes);

@@ -48,6 +48,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import { replicaOf, unusedVolumes } from '../../../data/core/claims.ts';
 import { hasVolumes, isStateful } from '../../../data/core/volumes.ts';
+import { decideRelease } from '../../../releases/core/site-facts.ts';
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
@@ -60,7 +61,6 @@ import {
 import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import {
-  decideSwitch,
   dropOvertakenSuccessors,
   makeWayForRepairs,
   stageSuccessors,
@@ -68,7 +68,6 @@ import {
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
-import { decidePostponement } from '../../rollouts/core/postponement.ts';
 import { recordSwitches } from '../../rollouts/core/silent-sites.ts';
 import { resumeWaiting } from '../../rollouts/core/site-versions.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
@@ -79,7 +78,6 @@ import {
   finishReplacements,
   isRecreating,
   isUpdating,
-  judgeVersion,
   refusePlacelessVersion,
   updateOutdated,
 } from '../../rollouts/core/update-progress.ts';
@@ -91,7 +89,6 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
-import { judgeSoak } from '../../waves/core/soak-failures.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
@@ -121,11 +118,8 @@ function reconcileGroup(plan: ServicePlan): void {
   recordOpenPorts(plan);
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
-  if (decideSwitch(plan)) return;
-  // A failed version changes the desired state of every instance, so all other decisions wait for
-  // it.
-  if (judgeVersion(plan) || judgeSoak(plan)) return;
-  if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
+  // Each of these changes what every instance should run, so all other decisions wait for it.
+  if (decideRelease(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);
   adoptSameProgram(plan);

@@ -10,6 +10,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
 import { WATCH_MS } from '../../links/core/heartbeats.ts';
+import { findHold } from '../../maintenance/core/holds.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isHeldAtSite, isJudgedByWaves } from '../../waves/core/held-sites.ts';
 import { hasReceivedUpdate } from './site-progress.ts';
@@ -67,11 +68,13 @@ export function isCrashing(plan: ServicePlan, instance: InstanceRecord): boolean
   return hasFailed && hasReceivedUpdate(instance, observations);
 }
 
-/** Starts the deadline of an instance anew for as long as a fault or a download excuses it. */
+/** Starts the deadline of an instance anew for as long as a hold, a fault or a download lasts. */
 export function pauseDeadlines(plan: ServicePlan): void {
-  const { context, kept } = plan;
+  const { context, kept, service } = plan;
+  const isHeld = plan.awaitsSwitch && findHold(context, service) !== undefined;
   for (const instance of kept)
     if (
+      (isHeld && plan.isHeld(instance)) ||
       findExcuse(context, instance) ||
       awaitsSuitableNode(context, instance) ||
       isPreparingAtSite(plan, instance) ||

@@ -2,13 +2,13 @@
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isQueued } from '../../../releases/core/site-record.ts';
 
 /** The versions that run or are wanted, and the last two that have worked. */
 export function neededSpecsOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
   const worked = (service.versions ?? []).filter(({ outcome }) => outcome === 'worked').slice(-2);
-  // A version that is set aside is staged again, perhaps offline.
-  const postponed = service.rejected?.isPostponed ? [service.rejected] : [];
-  return [service, ...worked, ...postponed, ...state.instancesOf(service.key)].flatMap(
+  const queued = isQueued(state, service) && service.wanted ? [service.wanted] : [];
+  return [service, ...worked, ...queued, ...state.instancesOf(service.key)].flatMap(
     ({ generation }) => service.specs.get(generation) ?? [],
   );
 }

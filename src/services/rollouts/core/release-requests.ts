@@ -10,8 +10,10 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { releaseOf } from '../../../releases/core/numbers.ts';
+import { isLagging } from '../../../releases/core/site-record.ts';
+import { unstage } from '../../../releases/core/wanted.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
-import { hasHeldMember, setPendingAside } from '../../maintenance/core/switches.ts';
+import { hasHeldMember } from '../../maintenance/core/switches.ts';
 import { describeStop, stopOf } from './stops.ts';
 import { addVersion, dropUnusedSpecs } from './versions.ts';
 
@@ -30,16 +32,18 @@ export const restartService: RequestHandler<'restartService'> = (
       `service ${service.service} was ${describeStop(stop.by)}; use tendril start`,
     );
   // The restart is for the version that serves (maintenance/repair-with-serving).
-  if (hasHeldMember(state, service)) setPendingAside(state, service, atMs, changes);
+  if (hasHeldMember(state, service)) unstage(state, service, atMs, changes);
   const spec = must(service.specs.get(service.generation), 'present spec');
   // A site does not put its parent's version on trial again, because a failure would count as a
   // rollback and halt the parent's rollout.
   const sameAs = service.owner === 'parent' ? service.generation : undefined;
+  const wanted = isLagging(service) ? undefined : service.wanted;
   addVersion(
     service,
     { spec, declared: service.declared, cause: 'restart', sameAs, isSameRelease: true, atMs },
     changes,
   );
+  if (wanted) service.wanted = { ...wanted, generation: service.generation };
   service.restartedAt = service.generation;
   service.promoted = service.generation;
   service.updatedAtMs = atMs;

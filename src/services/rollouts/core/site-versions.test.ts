@@ -90,7 +90,7 @@ describe('a site', () => {
     });
   });
 
-  it('holds the rollback until another version arrives (site-versions/rollback-holds)', () => {
+  it('holds the rollback until another version arrives (site/rejection-holds)', () => {
     const shop = new Shop();
     shop.assign(2, 'bad');
     shop.run(6_000);
@@ -113,7 +113,7 @@ describe('a site', () => {
     { between: 'deaf', runs: 'good' },
     { between: 'better', runs: 'better' },
   ])(
-    'skips a fallback to what it rolled back, after $between (site-versions/fallback-is-no-retry)',
+    'skips a fallback to what it rolled back, after $between (site/fallback-is-no-retry)',
     ({ between, runs }) => {
       const shop = new Shop();
       shop.assign(2, 'bad');

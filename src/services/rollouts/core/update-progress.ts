@@ -7,6 +7,7 @@ import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProcess, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { keepsImageVolumes } from '../../../core/model/spec/volume.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -15,6 +16,8 @@ import type {
 import { isInVolumeMove } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { hasData } from '../../../data/core/reported-data.ts';
+import { isQueued } from '../../../releases/core/site-record.ts';
+import { judgeSoak } from '../../../releases/core/soak.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
@@ -39,7 +42,7 @@ import {
 } from '../../waves/core/held-sites.ts';
 import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
-import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
+import { explainCausedFaults, failureOf, pauseDeadlines, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
 import { hasSilentSite, isHeldBySilence } from './silent-sites.ts';
 import {
@@ -53,36 +56,55 @@ import { isJudgedAtSite } from './site-versions.ts';
 import { isStoppedEverywhere } from './stops.ts';
 import { currentVersion, isOnTrial, lastWorking, versionOf } from './versions.ts';
 
+export type VersionVerdict = Extract<Decision, { do: 'completeVersion' | 'failVersion' }>;
+
 /**
- * Decides whether the current version has worked or failed, and returns true if it has failed.
- * Without an earlier working version, the service keeps trying.
+ * One failure, or else the members that have worked. Those on trial work only together. Without an
+ * earlier working version, a member keeps trying.
  */
-export function judgeVersion(plan: ServicePlan): boolean {
-  const { decisions, kept, service } = plan;
-  const { generation } = plan.group;
-  if (generation !== service.generation || currentVersion(service)?.outcome !== 'open')
-    return false;
-  const { key } = service;
-  if (completeTrial(plan)) return false;
+export function judgeMembers(members: readonly ServicePlan[]): VersionVerdict[] {
+  const open = members.filter(({ service }) => currentVersion(service)?.outcome === 'open');
+  const proven = new Set(open.filter(hasProvedItself));
+  for (const member of members) {
+    const failure = open.includes(member)
+      ? !proven.has(member) && findFailure(member)
+      : judgeSoak(member);
+    if (failure) return [failure];
+  }
+  const trial = open.filter(({ service }) => isOnTrial(service));
+  const first = [...proven].filter(({ service }) => !isOnTrial(service));
+  const [witness, ...others] = findProvenTrial(trial, proven).map(versionIn);
+  const siblings = others.length > 0 ? others : undefined;
+  return [...first.map(versionIn), ...(witness ? [{ ...witness, siblings }] : [])].map(
+    (version) => ({ do: 'completeVersion', ...version }),
+  );
+}
+
+function versionIn(member: ServicePlan) {
+  const hasRunWithoutData = runsWithoutData(member) || undefined;
+  return { service: member.service.key, generation: member.generation, hasRunWithoutData };
+}
+
+function findFailure(plan: ServicePlan): VersionVerdict | null {
+  const { context, generation, kept, service } = plan;
   const to = returnTarget(plan);
-  if (to === undefined || haltsOnFailure(plan.context, service)) return false;
-  const caused = explainFailedWaves(plan) ?? explainCausedFaults(plan);
-  if (caused !== null) {
-    decisions.push({ do: 'failVersion', service: key, generation, reason: caused, to });
-    return true;
-  }
-  for (const instance of kept) {
-    if (instance.generation !== generation || !plan.isUpdatable(instance)) continue;
-    if (isJudgedByWaves(plan, instance)) continue;
-    // The replacement for an offline site may have no place, which says nothing about the version.
-    if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
-    if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;
-    const reason = rollbackAtSite(plan, instance) ?? failureOf(plan, instance);
-    if (reason === null) continue;
-    decisions.push({ do: 'failVersion', service: key, generation, reason, to });
-    return true;
-  }
-  return false;
+  if (to === undefined || haltsOnFailure(context, service)) return null;
+  pauseDeadlines(plan);
+  let reason = explainFailedWaves(plan) ?? explainCausedFaults(plan);
+  for (const instance of kept)
+    if (reason === null && isJudged(plan, instance))
+      reason = rollbackAtSite(plan, instance) ?? failureOf(plan, instance);
+  return reason === null
+    ? null
+    : { do: 'failVersion', service: service.key, generation, reason, to };
+}
+
+function isJudged(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (instance.generation !== plan.generation || !plan.isUpdatable(instance)) return false;
+  // The replacement for an offline site may have no place, which says nothing about the version.
+  if (instance.child === null && plan.lost.has(instance.replaces ?? '')) return false;
+  if (isJudgedByWaves(plan, instance)) return false;
+  return plan.service.owner === 'user' || isJudgedAtSite(plan, instance);
 }
 
 /** Why the waves have failed, if their policy asks for a rollback. */
@@ -93,47 +115,25 @@ function explainFailedWaves({ context, service }: ServicePlan): string | null {
 }
 
 /**
- * Completes the current version, together with the other members on trial. Returns false if this
- * version has not proved itself yet, and true if it has, even while it waits for the others.
+ * The members whose trial ends, beginning with one that has proved itself. A member that stayed on
+ * trial would later roll back alone, or take all others back with it.
  */
-function completeTrial(plan: ServicePlan): boolean {
-  if (!hasProvedItself(plan)) return false;
-  if (plan.hasSiblings && isOnTrial(plan.service) && hasUnprovenMember(plan)) return true;
-  const trial = isOnTrial(plan.service)
-    ? plan.siblings.filter((one) => isOnTrial(one.service))
-    : [];
+function findProvenTrial(all: readonly ServicePlan[], proven: ReadonlySet<ServicePlan>) {
   // A newer version has overtaken that member's part of this trial, which can still fail.
-  if (
-    trial.some((one) => one.awaitsSwitch && hasInterruptedSwitch(plan.context.state, one.service))
-  )
-    return true;
-  const others = trial.filter((one) => !one.awaitsSwitch);
+  const isOvertaken = ({ awaitsSwitch, context, service }: ServicePlan) =>
+    awaitsSwitch && hasInterruptedSwitch(context.state, service);
+  if (all.some(isOvertaken)) return [];
+  const trial = all.filter((one) => !one.awaitsSwitch);
+  const unproven = trial.filter((one) => !proven.has(one));
   // A removal proves nothing, so it is complete only together with the other changes.
-  if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
-  if (others.some((one) => holdsUpTrial(one, plan))) return true;
-  const versionIn = (member: ServicePlan) => ({
-    service: member.service.key,
-    generation: member.generation,
-    hasRunWithoutData: runsWithoutData(member) || undefined,
-  });
-  // A member that stayed on trial would later roll back alone, or take all others back with it.
-  const siblings = others.length > 0 ? others.map(versionIn) : undefined;
-  plan.decisions.push({ do: 'completeVersion', ...versionIn(plan), siblings });
-  return true;
-}
-
-function holdsUpTrial(member: ServicePlan, proven: ServicePlan): boolean {
-  return !hasProvedItself(member) && isAwaitedByTrial(member, proven);
-}
-
-/** Every proven member asks this in every round, so they share one search. */
-function hasUnprovenMember(plan: ServicePlan): boolean {
-  const { context, service } = plan;
-  const isRunning = (one: ServicePlan) =>
-    isOnTrial(one.service) && !one.awaitsSwitch && !isStoppedEverywhere(context, one.service);
-  return context.state.cache.get(hasUnprovenMember, service.application ?? '', () =>
-    plan.siblings.some((one) => isRunning(one) && holdsUpTrial(one, plan)),
+  const isRemovalOnly = !trial.some(wantsInstances);
+  const witness = trial.find(
+    (one) =>
+      proven.has(one) &&
+      (isRemovalOnly || !isAbsent(one.spec)) &&
+      !unproven.some((other) => isAwaitedByTrial(other, one)),
   );
+  return witness ? [witness, ...trial.filter((one) => one !== witness)] : [];
 }
 
 /** Whether a container is ready on an own node, which would have reported its `VOLUME` by now. */
@@ -251,7 +251,7 @@ export function isUpdating(state: OrchestratorState, service: ServiceRecord): bo
     ((isStaging || displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||
-    service.rejected?.isPostponed === true ||
+    isQueued(state, service) ||
     state.instancesOf(service.key).some(isPending)
   );
 }

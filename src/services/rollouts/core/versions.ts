@@ -27,6 +27,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { RenderedRelease } from '../../../releases/core/lone-services.ts';
 import { keepRelease } from '../../../releases/core/lone-services.ts';
 import { releaseOfGeneration } from '../../../releases/core/numbers.ts';
+import { assignedGeneration } from '../../../releases/core/site-record.ts';
 import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import {
@@ -136,8 +137,6 @@ interface Return {
   /** For a person's rollback: the release with today's settings. It replaces the target's spec. */
   readonly rendered?: RenderedRelease;
   readonly cause: 'rollback' | 'failure';
-  /** What a site reports to its parent as the cause. */
-  readonly reason: string;
   readonly atMs: number;
 }
 
@@ -145,7 +144,7 @@ interface Return {
 export function returnTo(
   state: OrchestratorState,
   service: ServiceRecord,
-  { target, rendered, cause, reason, atMs }: Return,
+  { target, rendered, cause, atMs }: Return,
   changes: Changes,
 ): void {
   keepRelease(state, service);
@@ -158,15 +157,14 @@ export function returnTo(
   const { declared: written } = rendered ?? must(target, 'a target');
   const declared = written && withSettings(written);
   const earlier = rendered?.spec ?? withRowsForRollback(state, service, must(target, 'a target'));
-  const assigned = service.specs.get(service.rejected?.generation ?? 0) ?? present;
+  const assigned = service.specs.get(assignedGeneration(service)) ?? present;
   // A site leaves namespaces and the number of instances to the parent, which has declared them.
   const allowed =
     service.owner === 'parent'
       ? { ...withMaximumOf(assigned, earlier), replicas: present.replicas }
       : withoutUnshared(state, earlier);
   const spec = withSettings(allowed);
-  if (service.owner === 'parent') service.rejected ??= { generation: service.generation, reason };
-  else service.replicas = replicasAfterRollback(service, spec);
+  if (service.owner === 'user') service.replicas = replicasAfterRollback(service, spec);
   const namespace = namespaceOf(service.service);
   const isUsable =
     declared &&
@@ -239,7 +237,7 @@ export function applyVerdict(
     `${said}; rolling back to version ${numberOf(target)}`,
     'warning',
   );
-  returnTo(state, service, { target, cause: 'failure', reason: decision.reason, atMs }, changes);
+  returnTo(state, service, { target, cause: 'failure', atMs }, changes);
 }
 
 /**
@@ -263,8 +261,11 @@ export function lastWorking({ versions, generation }: ServiceRecord): VersionRec
 /** Removes specs that no version or instance refers to any more. */
 export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord): void {
   if (service.specs.size === 1) return;
-  const used = new Set([service.generation, service.rejected?.generation]);
-  used.add(service.pendingSwitch?.from);
+  const used = new Set([
+    service.generation,
+    assignedGeneration(service),
+    service.pendingSwitch?.from,
+  ]);
   for (const { generation } of service.assignments?.values() ?? []) used.add(generation);
   for (const { generation } of state.instancesOf(service.key)) used.add(generation);
   for (const { generation } of service.versions ?? []) used.add(generation);

@@ -150,7 +150,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
       ? ownRollbackOf(context.state, service)
       : undefined;
   const hold = describeHold(service, context);
-  const status = describeWaitingFix(service, reason) ?? reason;
+  const status = describeWaitingFix(context.state, service, reason) ?? reason;
   return {
     name: service.service,
     level: scopeOfName(service.key).level,

@@ -13,6 +13,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { assignedGeneration } from '../../../releases/core/site-record.ts';
 import {
   currentSpecOf,
   filterMembers,
@@ -156,10 +157,7 @@ export function withRowsAtRegion(
   const table = spec.siteTable;
   const sites = [...state.children.keys()].filter((child) => pathOfChild(state, child) !== '');
   if (!table || sites.length === 0) return stored;
-  const assigned = must(
-    service.specs.get(service.rejected?.generation ?? service.generation),
-    'spec',
-  );
+  const assigned = must(service.specs.get(assignedGeneration(service)), 'spec');
   const current = withTableForSecrets(assigned, ['']).siteTable;
   const childrenThatRanIt = findChildrenThatRan(state, service, target);
   // The author of a later secret may lack this version's access (host-access/live-versions).

@@ -12,6 +12,7 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isLagging } from '../../../releases/core/site-record.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { lastWorking } from '../../rollouts/core/versions.ts';
 import { pathOfChild } from '../../values/core/child-specs.ts';
@@ -147,7 +148,7 @@ export function heldGenerationOf(
 
 /** Whether waves judge the version here. A site still judges it for its own nodes. */
 export function isInWaves(state: OrchestratorState, service: ServiceRecord): boolean {
-  if (!ordersOf(state, service).waves || service.rejected) return false;
+  if (!ordersOf(state, service).waves || isLagging(service)) return false;
   if (service.owner === 'user') return true;
   return state.instancesOf(service.key).some((one) => clusterOfInstance(state, one) !== '');
 }

@@ -17,6 +17,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isLagging } from '../../../releases/core/site-record.ts';
 import {
   currentSpecOf,
   isOutdatedInstance,
@@ -134,7 +135,7 @@ function ordersForSentVersion(update: AssignmentUpdate, given: RolloutOrders): R
     changeAtChild(state.specOf(instance), currentSpecOf(service), cluster) === 'instances';
   if (isWithdrawn) return { ...instance.orders, released: [] };
   if (sent > previous || (given.undone && sent === service.generation))
-    return service.rejected ? {} : given;
+    return isLagging(service) ? {} : given;
   // Sites that the version does not concern are sent nothing (values/affected-sites-only).
   const isUrgent = previous === service.generation ? undefined : instance.orders?.isUrgent;
   const released = isOutdated ? instance.orders?.released : undefined;
@@ -148,7 +149,7 @@ function toUndoneGenerations(
 ): RolloutOrders['undone'] {
   if (service.owner === 'user') return given.undone;
   const { cause, sameAs } = currentVersion(service) ?? {};
-  if (service.rejected && sameAs !== undefined && cause !== 'restart')
+  if (isLagging(service) && sameAs !== undefined && cause !== 'restart')
     return { first: sameAs + 1, last: service.generation - 1 };
   if (!given.undone) return undefined;
   const undone = [0, ...(service.versions ?? []).map(({ generation }) => generation)].filter(

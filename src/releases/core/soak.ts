@@ -6,21 +6,23 @@
  *  - waves/soak-failure-rolls-back: A site whose version fails later during the waves returns
  *    all members of its last trial, or none of them.
  */
-import { must } from '../../../core/base/assert.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { findExcuse } from '../../conditions/core/excuses.ts';
-import { membersWith } from '../../maintenance/core/switches.ts';
-import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { failureOf } from '../../rollouts/core/failures.ts';
-import { isJudgedAtSite } from '../../rollouts/core/site-versions.ts';
+import { must } from '../../core/base/assert.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { findExcuse } from '../../services/conditions/core/excuses.ts';
+import { membersWith } from '../../services/maintenance/core/switches.ts';
+import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
+import { failureOf } from '../../services/rollouts/core/failures.ts';
+import { isJudgedAtSite } from '../../services/rollouts/core/site-versions.ts';
+import type { VersionVerdict } from '../../services/rollouts/core/update-progress.ts';
 import {
   currentVersion,
   isOnTrial,
   isRollbackManual,
   lastWorking,
-} from '../../rollouts/core/versions.ts';
-import { isInWaves } from './orders.ts';
+} from '../../services/rollouts/core/versions.ts';
+import { isInWaves } from '../../services/waves/core/orders.ts';
+import { isLagging } from './site-record.ts';
 
 function hasRunningWaves({ parentOrders }: ServiceRecord): boolean {
   return parentOrders?.waves === 'running';
@@ -38,7 +40,7 @@ export function beginSoak(state: OrchestratorState, service: ServiceRecord): voi
   for (const one of members) one.soaking &&= undefined;
   if (!trial.some(hasRunningWaves) || trial.some(isRollbackManual)) return;
   for (const one of trial)
-    one.soaking = { generation: one.generation, parentVersion: one.parentVersion };
+    one.soaking = { generation: one.generation, parentVersion: one.wanted?.version };
 }
 
 /** The members of the last trial. Empty if the application has changed since, or cannot return. */
@@ -47,19 +49,19 @@ function findSoakingMembers(state: OrchestratorState, service: ServiceRecord): S
   const soaking = members.filter((one) => one.soaking);
   // The rollback of a region would also return the sites below it.
   const isSettled = (one: ServiceRecord) =>
-    currentVersion(one)?.outcome === 'worked' && !one.rejected && !isInWaves(state, one);
+    currentVersion(one)?.outcome === 'worked' && !isLagging(one) && !isInWaves(state, one);
   const canReturn = (one: ServiceRecord) =>
     one.soaking?.generation === one.generation &&
-    one.soaking.parentVersion === one.parentVersion &&
+    one.soaking.parentVersion === one.wanted?.version &&
     lastWorking(one) !== undefined &&
     !isRollbackManual(one);
   return soaking.every(canReturn) && members.every(isSettled) ? soaking : [];
 }
 
-/** Fails a version that has worked at this site and no longer does, and returns true if so. */
-export function judgeSoak(plan: ServicePlan): boolean {
-  const { context, decisions, generation, service } = plan;
-  if (!isSoaking(service) || generation !== service.generation) return false;
+/** Fails a version that has worked at this site and no longer does. */
+export function judgeSoak(plan: ServicePlan): VersionVerdict | null {
+  const { context, generation, service } = plan;
+  if (!isSoaking(service) || generation !== service.generation) return null;
   // A program may be unready because its database is stopped, or is down without having changed.
   const isExcused = [plan, ...plan.siblings].some((member) =>
     member.kept.some(
@@ -77,9 +79,8 @@ export function judgeSoak(plan: ServicePlan): boolean {
     .filter((one) => plan.isUpdatable(one) && !findExcuse(context, one))
     .map((one) => failureOf(plan, one))
     .find(Boolean);
-  if (!reason || findSoakingMembers(context.state, service).length === 0) return false;
-  decisions.push({ do: 'failVersion', service: service.key, generation, reason });
-  return true;
+  if (!reason || findSoakingMembers(context.state, service).length === 0) return null;
+  return { do: 'failVersion', service: service.key, generation, reason };
 }
 
 /** Withdraws the verdict on a soaking version, so that no later rollback returns to it. */
