@@ -23,6 +23,11 @@ export function convertState(
 ): OrchestratorState {
   const state = new OrchestratorState(hash);
   if (snapshot) state.restore({ ...snapshot, data: convertData(snapshot) });
+  for (const instance of state.instances.values()) {
+    // Format 4 has no verdicts of sites, so any version that it has released may have migrated.
+    instance.migratedGeneration = Reflect.get(instance, 'releasedGeneration');
+    Reflect.deleteProperty(instance, 'releasedGeneration');
+  }
   const order = new ReplicaOrder(state, snapshot?.volumes ?? []);
   const releases = new ReleaseReplay(state);
   let lastMs = 0;

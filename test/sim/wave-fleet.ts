@@ -69,7 +69,7 @@ export class WaveFleet extends Scenario {
 
   async join(path: string): Promise<void> {
     const [box, site] = [this.#addBox(path), this.#cluster(path)];
-    await this.declare(path);
+    if (!this.context.state.resource('Site', path)) await this.declare(path);
     await this.world.join(site);
     site.start();
     await this.world.until(() => site.isReady, 10_000, `${path} starts`);

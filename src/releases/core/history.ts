@@ -159,6 +159,13 @@ export function revisionsIn(entries: readonly HistoryEntry[]): readonly Revision
   );
 }
 
+/** The latest revision of a release, apart from the settings and restarts that are unproven. */
+export function findProvenRevision(entries: readonly HistoryEntry[], release: number) {
+  const isProven = ({ cause, outcome }: Revision) =>
+    outcome === 'worked' || (outcome === 'open' && cause !== 'settings' && cause !== 'restart');
+  return revisionsIn(entries).findLast((one) => one.version === release && isProven(one));
+}
+
 export function nextNumberIn(entries: readonly HistoryEntry[]): number {
   return Math.max(0, ...entries.map(({ version }) => version)) + 1;
 }

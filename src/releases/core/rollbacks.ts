@@ -21,6 +21,7 @@ import {
 import { explainMissing, missingContents } from '../../services/reconcile/core/contents.ts';
 import { forgetUndoneRollback } from '../../services/rollouts/core/site-versions.ts';
 import { returnTo, specOf, versionOf } from '../../services/rollouts/core/versions.ts';
+import { storeRollback } from '../../services/waves/core/site-assignments.ts';
 import {
   entriesOf,
   findHistory,
@@ -54,7 +55,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   if (service.owner === 'parent') return rollBackAtSite(state, subject, to, changes, atMs);
   const chosen = chooseRollback(state, subject, to);
   if (!chosen.ok) return chosen;
-  if (!chosen.value) return ok({ effect: 'unchanged', name });
+  if (!chosen.value) return endSiteRollbacks(state, subject, to, changes);
   const { version } = chosen.value;
   const rendered = renderLoneRelease(state, chosen.value.members);
   const secrets = rendered.declared
@@ -74,6 +75,19 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   changes.event(subject, `rolling back to version ${version}`);
   return ok({ effect: 'changed', name });
 };
+
+/** Naming the current release returns the sites to it that a person has rolled back. */
+export function endSiteRollbacks(
+  state: OrchestratorState,
+  subject: string,
+  to: ReleaseChoice | undefined,
+  changes: Changes,
+): RequestResult {
+  const instances = servicesOf(state, subject).flatMap(({ key }) => state.instancesOf(key));
+  const ended = instances.filter(({ rollback }) => to !== undefined && rollback?.isRequested);
+  for (const one of ended) storeRollback(state, one, undefined, changes);
+  return ok({ effect: ended.length > 0 ? 'changed' : 'unchanged', name: keyOfSubject(subject) });
+}
 
 /** A service with the spec that a rollback or a pin would start. */
 export interface ServiceReturn {

@@ -128,6 +128,8 @@ export const instanceReportSchema = z.strictObject({
    * The instance's most recent failure, which is still reported after the instance has restarted.
    */
   lastFailure: z.optional(failureSchema),
+  /** Set by a cluster: the last release that has worked there, or at one of its sites. */
+  goodRelease: z.optional(version),
   /** Set by a cluster: the oldest release that it runs for this assignment. */
   release: z.optional(version),
   /** The variant that the node has chosen. */
@@ -140,7 +142,7 @@ export const instanceReportSchema = z.strictObject({
   isStaged: z.optional(z.literal(true)),
   /** Set by a site while it may not activate the assigned version. No deadline runs meanwhile. */
   hold: z.optional(updateHoldSchema),
-  /** Set by a cluster that has been sent a held version, and has no other one to run. */
+  /** Set by a cluster that has nothing to run, if the version is held or has a fallback. */
   needsPrevious: z.optional(z.literal(true)),
   /** Set by a region for a per-site service: its own nodes, and its failed and skipped sites. */
   outcomes: z.optional(siteOutcomesSchema),
@@ -213,6 +215,8 @@ export const instanceReportSchema = z.strictObject({
       version,
       to: z.optional(version),
       releases: z.optional(z.strictObject({ from: version, to: version })),
+      /** A person has asked for the rollback. */
+      isRequested: z.optional(z.literal(true)),
       reason,
     }),
   ),

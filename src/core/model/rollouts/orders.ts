@@ -19,6 +19,16 @@ export const rolloutOrdersSchema = z.strictObject({
   isUrgent: z.optional(z.literal(true)),
   /** The versions that a rollback has undone. A site that serves one of them switches at once. */
   undone: z.optional(z.strictObject({ first: z.int(), last: z.int() })),
+  /** An empty cluster starts nothing, and asks for its last good release. Not passed on. */
+  hasFallback: z.optional(z.literal(true)),
+  /** The rollback that the assignment stands for, which the cluster reports. Not passed on. */
+  rolledBack: z.optional(
+    z.strictObject({
+      version: z.int(),
+      releases: z.strictObject({ from: z.int(), to: z.int() }),
+      reason: printableString(siteLimits.reasonLength),
+    }),
+  ),
   pins: z.optional(
     z
       .array(

@@ -24,6 +24,7 @@ import { specOf, versionOf } from '../../../services/rollouts/core/versions.ts';
 import { isUnfinished } from '../../../services/waves/core/follow-versions.ts';
 import { previousGenerationOf } from '../../../services/waves/core/orders.ts';
 import {
+  fallbackGenerations,
   pinnedGenerations,
   rolloutOf,
   servicesOfRollout,
@@ -119,7 +120,10 @@ function findLiveSpecs(
   });
   if (readers.length === 0) return [];
   const oldest = findOldestFallback(state, service);
-  const inUse = new Set(pinnedGenerations(state, service));
+  const inUse = new Set([
+    ...pinnedGenerations(state, service),
+    ...fallbackGenerations(state, service),
+  ]);
   for (const { generation, leaving } of state.instancesOf(service.key))
     if (leaving !== 'deleting') inUse.add(generation);
   return readers.filter(([generation]) => generation >= oldest || inUse.has(generation));

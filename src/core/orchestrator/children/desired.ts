@@ -26,6 +26,7 @@ import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.t
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { activationIn } from '../../../services/waves/core/orders.ts';
+import { sentOrdersOf } from '../../../services/waves/core/site-assignments.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
@@ -35,6 +36,7 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
 import {
+  asAssigned,
   assignedVersion,
   type ChildState,
   type InstanceRecord,
@@ -56,7 +58,11 @@ export function assignmentFor(
   cluster: PlaceValues,
 ): SentAssignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
+  const { toCluster, toNode } = sentSpecsOf(
+    state.specOf(asAssigned(instance)),
+    cluster,
+    state.name,
+  );
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   const name = instance.child ?? '';
   const spec = isCluster
@@ -67,7 +73,7 @@ export function assignmentFor(
   const knownVolumes = knownVolumesOf(state, instance);
   const backup = backupOrdersFor(state, instance);
   const stop = stopOf(service);
-  const release = releaseOfInstance(state, instance);
+  const release = releaseOfInstance(state, asAssigned(instance));
   const commit = isCluster && commitOfRelease(state, subjectOf(service), release);
   const isRestored = !isCluster && isRestoring(state, service, instance);
   const requiredPorts = !isCluster && !isRestored && requiredPortsOf(state, service, instance);
@@ -132,9 +138,10 @@ function fieldsForCluster(
   service: ServiceRecord,
   instance: InstanceRecord,
 ): Partial<SentAssignment> {
-  const { orders, share = 1 } = instance;
+  const { share = 1 } = instance;
+  const orders = sentOrdersOf(state, instance);
   const activation = activationIn(orders);
-  const version = sentGenerationOf(instance);
+  const version = sentGenerationOf(asAssigned(instance));
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { application, sameReleaseSince = version } = service;
   const { addition, target } = placementHintsOf(state, instance);
@@ -145,7 +152,7 @@ function fieldsForCluster(
     ...(orders && { orders }),
     ...(instance.skips && { skips: instance.skips }),
     // Pass a restart on only once the rollout has reached this instance.
-    ...(version >= restart && { restart }),
+    ...(sentGenerationOf(instance) >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),

@@ -22,7 +22,11 @@ import { reportStop } from '../../../services/rollouts/core/stops.ts';
 import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
-import { reportWaiting } from '../../../services/waves/core/held-sites.ts';
+import {
+  goodReleaseOf,
+  reportGoodRelease,
+  reportWaiting,
+} from '../../../services/waves/core/held-sites.ts';
 import { reportOutcomes } from '../../../services/waves/core/site-states.ts';
 import { isEqual } from '../../base/equal.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
@@ -64,6 +68,7 @@ export class ClusterStatus {
   /** The services whose reports may all have changed. */
   readonly #touchedServices = new Set<string>();
   readonly #generations = new WeakMap<ServiceRecord, number>();
+  readonly #goodReleases = new WeakMap<ServiceRecord, number | undefined>();
   readonly #users: UserContext;
   readonly #ownNode: string | undefined;
   readonly #features: readonly FeatureController[];
@@ -219,14 +224,18 @@ export class ClusterStatus {
     this.#touched.clear();
   }
 
-  /** The report of a member on trial depends on the other members of its application. */
+  /** The verdict on a release depends on all members of its application. */
   #touchSiblings(state: OrchestratorState): void {
     const keys = new Set(
       [...this.#touched].map((id) => state.serviceOfAssignment(id)?.application),
     );
     for (const key of keys)
-      for (const service of state.servicesOfApplication(key ?? '').filter(isOnTrial))
-        for (const id of service.assignments?.keys() ?? []) this.#touched.add(id);
+      for (const service of state.servicesOfApplication(key ?? '')) {
+        const good = goodReleaseOf(state, service);
+        const isDue = isOnTrial(service) || this.#goodReleases.get(service) !== good;
+        this.#goodReleases.set(service, good);
+        for (const id of (isDue && service.assignments?.keys()) || []) this.#touched.add(id);
+      }
   }
 
   #refreshContents(context: ViewContext): readonly ContentsReport[] | undefined {
@@ -277,6 +286,7 @@ export class ClusterStatus {
       ...reportTrial(service, assignment, report, context),
       ...reportSilence(service, copies, report),
       ...reportHold(service, assignment, report, context),
+      ...reportGoodRelease(service, copies, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),
       ...(!assignment.removal && reportStop(service, copies, context)),

@@ -17,6 +17,7 @@ import { closeNewLocks } from '../../../services/update-locks/core/closings.ts';
 import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
 import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
+import { applySiteVerdict } from '../../../services/waves/core/site-verdicts.ts';
 import { assert } from '../../base/assert.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -104,6 +105,8 @@ function applyCommand(
       for (const decision of command.decisions)
         if (isVersionDecision(decision)) applyVersionDecision(state, decision, atMs, changes);
         else if (decision.do === 'keepBehind') keepBehind(state, decision.instance, changes);
+        else if (decision.do === 'setGoodRelease' || decision.do === 'setRollback')
+          applySiteVerdict(state, decision, changes);
         else applyDecision(state, decision, decider, changes);
       closeNewLocks(state, atMs, changes);
       return;

@@ -27,7 +27,13 @@ import type { CleanupStep } from '../children/cleanup.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { EntryPart } from './entry-parts.ts';
-import type { Addition, MigrationTarget, StopReason, SwitchRecord } from './records.ts';
+import type {
+  Addition,
+  MigrationTarget,
+  RecordedRollback,
+  StopReason,
+  SwitchRecord,
+} from './records.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
@@ -137,8 +143,21 @@ export type Decision =
       readonly generation: number;
       readonly isUnsent?: true | undefined;
     }
-  /** Gives the instance's site the previous version (waves/working-version-first). */
+  /** Gives the instance's site an earlier version (waves/working-version-first). */
   | { readonly do: 'keepBehind'; readonly instance: string }
+  /** Without `release`, the site's last good release has failed on its new box. */
+  | {
+      readonly do: 'setGoodRelease';
+      readonly instance: string;
+      readonly release?: number | undefined;
+    }
+  /** Applies to all members at the site, unless its desired state has changed since `version`. */
+  | {
+      readonly do: 'setRollback';
+      readonly instance: string;
+      readonly rollback?: Omit<RecordedRollback, 'generation'> | undefined;
+      readonly version: number;
+    }
   /** waves/deselect-last */
   | { readonly do: 'setDeselected'; readonly instance: string; readonly value: boolean }
   /** Records that the instance's version has opened these ports (trial-ports.ts). */
@@ -155,8 +174,6 @@ export type Decision =
       readonly do: 'setHalt';
       readonly instance: string;
       readonly reason?: string | undefined;
-      /** The generation to which the instance's site has rolled back. */
-      readonly returnedTo?: number | undefined;
     }
   /** Changes the count of an autoscaled service on this orchestrator's own nodes. */
   | {

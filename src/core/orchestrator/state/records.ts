@@ -410,13 +410,17 @@ export interface InstanceRecord {
   skips?: number | undefined;
   /** What the instance's cluster may do with the version (site-assignments.ts). */
   orders?: RolloutOrders | undefined;
-  /** The last generation that the instance's cluster was allowed to activate and has not undone. */
-  releasedGeneration?: number | undefined;
+  /** The last release that has worked at the instance's cluster, by its own verdict. */
+  goodRelease?: number | undefined;
+  /** A later generation, with which the cluster may have migrated its data (last-good.ts). */
+  migratedGeneration?: number | undefined;
+  /** Set on all members at a cluster that has rolled back the release of the instance. */
+  rollback?: RecordedRollback | undefined;
   /**
-   * Why the instance keeps its generation: a pin, the wait for a release, or a version in waves
-   * that no longer selects its place.
+   * Why the instance keeps its generation: a pin, the wait for a release, a version in waves that
+   * no longer selects its place, waves/last-good-first or waves/rollback-is-wanted.
    */
-  stays?: 'pinned' | 'behind' | 'deselected' | undefined;
+  stays?: 'pinned' | 'behind' | 'deselected' | 'restoring' | 'rolledBack' | undefined;
   leaving: StopReason | null;
   /**
    * Whether the instance counts as lost, because its child has been silent for too long. A
@@ -434,6 +438,16 @@ export interface InstanceRecord {
   /** For an instance that is assigned to a cluster: its last traced change (open-traces.ts). */
   trace?: TraceContext | undefined;
   changedAtMs: number;
+}
+
+export interface RecordedRollback {
+  /** The release to which the site has returned, and the member's generation in it. */
+  readonly release: number;
+  readonly generation: number;
+  readonly reason: string;
+  readonly isRequested?: true | undefined;
+  /** The site is sent that generation. Otherwise it keeps the rollback by itself. */
+  readonly isSent?: true | undefined;
 }
 
 export interface SwitchRecord {
@@ -456,6 +470,13 @@ export function assignedVersion({ since, revised = 0 }: InstanceRecord): number 
 /** The generation under which the child knows the instance's spec. */
 export function sentGenerationOf({ generation, sentGeneration }: InstanceRecord): number {
   return sentGeneration ?? generation;
+}
+
+/** The instance as its child knows it, which differs while the child is sent a rollback. */
+export function asAssigned(instance: InstanceRecord): InstanceRecord {
+  if (!instance.rollback?.isSent) return instance;
+  const { generation, release } = instance.rollback;
+  return { ...instance, generation, sentGeneration: undefined, release };
 }
 
 export interface SentSecret {

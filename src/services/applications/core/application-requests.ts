@@ -14,7 +14,7 @@ import type { HistoryEntry } from '../../../releases/core/history.ts';
 import { nextNumberIn } from '../../../releases/core/history.ts';
 import { addEntry } from '../../../releases/core/revisions.ts';
 import { chooseRollback } from '../../../releases/core/rollback-targets.ts';
-import { rollBackAtSite } from '../../../releases/core/rollbacks.ts';
+import { endSiteRollbacks, rollBackAtSite } from '../../../releases/core/rollbacks.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { checkMembers } from './check-members.ts';
 import { isServiceMember } from './member-requests.ts';
@@ -58,7 +58,7 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   const chosen = chooseRollback(state, subject, to);
   if (!chosen.ok) return chosen;
   const target = chosen.value;
-  if (!target) return ok({ effect: 'unchanged', name });
+  if (!target) return endSiteRollbacks(state, subject, to, changes);
   const members = restoreMembers(state, target);
   const [{ labels }, { isSpread, project }] = [record, target];
   const restored = { type: 'applyApplication', name, labels, isSpread, members, project } as const;

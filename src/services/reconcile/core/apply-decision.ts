@@ -65,7 +65,10 @@ interface DecisionAuthor extends DecidedBy {
 
 export function applyDecision(
   state: OrchestratorState,
-  decision: Exclude<Decision, VersionDecision | { do: 'keepBehind' }>,
+  decision: Exclude<
+    Decision,
+    VersionDecision | { do: 'keepBehind' | 'setGoodRelease' | 'setRollback' }
+  >,
   decider: DecisionAuthor,
   changes: Changes,
 ): void {
@@ -239,13 +242,12 @@ function adjustStaging(
 
 function applyHalt(
   state: OrchestratorState,
-  { instance: id, reason, returnedTo }: Extract<Decision, { do: 'setHalt' }>,
+  { instance: id, reason }: Extract<Decision, { do: 'setHalt' }>,
   changes: Changes,
 ): void {
   const instance = state.instances.get(id);
   if (!instance) return;
   instance.haltReason = reason;
-  if (returnedTo !== undefined) instance.releasedGeneration = returnedTo;
   if (reason === undefined) changes.changedInstances.add(id);
   changes.changedServices.add(instance.service);
 }

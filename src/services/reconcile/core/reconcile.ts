@@ -91,6 +91,7 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
+import { recordVerdicts } from '../../waves/core/site-verdicts.ts';
 import { judgeSoak } from '../../waves/core/soak-failures.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
@@ -128,6 +129,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);
+  if (recordVerdicts(plan)) return;
   adoptSameProgram(plan);
   supplyEmptySites(plan);
   makeWayForRepairs(plan);

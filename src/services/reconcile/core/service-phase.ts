@@ -20,7 +20,7 @@ import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
-import { DESELECTED, explainWaves } from '../../waves/core/reasons.ts';
+import { DESELECTED, explainWaves, RESTORING } from '../../waves/core/reasons.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
@@ -215,7 +215,8 @@ function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {
 
 function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts): boolean {
   const wanted = wantedGeneration(service, context.state.assignmentOf(instance));
-  const generation = instance.stays === 'pinned' ? instance.generation : wanted;
+  const isKept = instance.stays === 'pinned' || instance.stays === 'rolledBack';
+  const generation = isKept ? instance.generation : wanted;
   return instance.generation !== generation || isUpdatingCopies(instance, context.observations);
 }
 
@@ -375,6 +376,8 @@ export function explainSkipped(instance: InstanceRecord, context: ViewContext): 
   const place = instance.child ?? instance.place ?? '';
   if (instance.stays === 'pinned') return `${place || context.state.name} is pinned`;
   if (instance.stays === 'deselected') return `${place} is ${DESELECTED}`;
+  if (instance.stays === 'restoring') return `${place} is ${RESTORING}`;
+  if (instance.stays === 'rolledBack') return `${place} has been rolled back`;
   const lack = explainSkippedSite(context.state, instance);
   if (lack !== null) return `${place || context.state.name} ${lack}`;
   const service = must(context.state.services.get(instance.service), 'service');

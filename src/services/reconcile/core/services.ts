@@ -13,6 +13,7 @@ import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
+  asAssigned,
   assignedVersion,
   type InstanceRecord,
   type ServiceRecord,
@@ -164,7 +165,7 @@ export function reviseAssignment(
   const member = must(state.children.get(instance.child), `child ${instance.child}`);
   member.version += 1;
   instance.revised = member.version;
-  noteSentSecrets(state, member, state.specOf(instance), levelOf(instance.id));
+  noteSentSecrets(state, member, state.specOf(asAssigned(instance)), levelOf(instance.id));
   changes.reassignedChildren.add(instance.child);
 }
 
@@ -188,7 +189,7 @@ export function adoptInstance(
   instance.skippedGenerations = findSkippedGenerations(service, instance, generation);
   instance.generation = generation;
   if (isUnaffected) return; // values/affected-sites-only
-  instance.haltReason = undefined;
+  instance.haltReason = instance.rollback = undefined;
   // A site that has rolled back needs the new number to try the same program again.
   const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   if (change === 'none' && !isOnCluster && !isRolledBack) return;

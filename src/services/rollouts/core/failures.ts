@@ -75,10 +75,23 @@ export function pauseDeadlines(plan: ServicePlan): void {
       findExcuse(context, instance) ||
       awaitsSuitableNode(context, instance) ||
       isPreparingAtSite(plan, instance) ||
+      isPreparingOnNewBox(plan, instance) ||
       hasFailedInWave(plan, instance) ||
       isHeldAtSite(plan, instance)
     )
       context.observations.restartDeadline(instance.id);
+}
+
+/** Whether the instance's site has had a good release, but not on its present box. */
+export function isOnNewBox({ context }: ServicePlan, instance: InstanceRecord): boolean {
+  if (instance.goodRelease === undefined) return false;
+  const report = context.observations.reportOf(instance);
+  return report !== null && report.goodRelease === undefined;
+}
+
+/** A new box may wait for its data for days, so its deadline begins with the program. */
+function isPreparingOnNewBox(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return isOnNewBox(plan, instance) && !plan.context.observations.reportOf(instance)?.release;
 }
 
 /** Waves outlast the failure of a site, whose next attempt gets a full deadline. */
@@ -91,7 +104,7 @@ function hasFailedInWave(plan: ServicePlan, instance: InstanceRecord): boolean {
  * the exception, because no parent limits its time.
  */
 function isPreparingAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
-  if (isJudgedByWaves(plan, instance)) return false;
+  if (isJudgedByWaves(plan, instance) || isOnNewBox(plan, instance)) return false;
   if (plan.service.owner !== 'parent' || instance.child === null || plan.isReady(instance))
     return false;
   return !isJudgedAtSite(plan, instance) && !plan.find(instance.replaces ?? '')?.move;

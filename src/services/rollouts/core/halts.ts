@@ -12,7 +12,6 @@
  */
 
 import { listNames } from '../../../core/base/list-names.ts';
-import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import {
   type InstanceRecord,
   type ServiceRecord,
@@ -64,20 +63,9 @@ export function recordHalts(plan: ServicePlan): void {
     const isPassed = instance.orders?.waves || isFailureAccepted(plan.context.state, instance);
     const isWatched = isRollingOut || (isPassed && instance.haltReason !== undefined);
     const reason = isWatched && !instance.stays ? findHaltReason(plan, instance) : undefined;
-    const returnedTo = reason ? findUnrecordedReturn(plan, instance) : undefined;
-    if (reason !== instance.haltReason || returnedTo !== undefined)
-      decisions.push({ do: 'setHalt', instance: instance.id, reason, returnedTo });
+    if (reason !== instance.haltReason)
+      decisions.push({ do: 'setHalt', instance: instance.id, reason });
   }
-}
-
-/** A replaced box gets the generation to which its site has rolled back, or 0 for a new member. */
-function findUnrecordedReturn({ context, spec }: ServicePlan, instance: InstanceRecord) {
-  const rollback = instance.orders?.waves && reportedRollback(context, instance);
-  if (!rollback) return undefined;
-  // A region that passes a rollback on omits `to` as well, but its other sites keep the version.
-  const isSite = isForEachPlace(spec) && !context.observations.reportOf(instance)?.outcomes;
-  const { to = isSite ? 0 : Infinity } = rollback;
-  return to < (instance.releasedGeneration ?? 0) ? to : undefined;
 }
 
 function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | undefined {
@@ -132,10 +120,15 @@ export function withoutHalted(
   const outdated = all.filter((one) => !isWithheld(plan, one));
   const kept = plan.kept.filter((one) => mayHalt(context.state, one));
   const isUnchanged = (one: InstanceRecord) =>
-    one.generation !== generation &&
-    plan.hasCurrentVersion(one) &&
-    (keepsRollback(plan, one) ||
-      isChangedElsewhere(context.state.specOf(one), spec, pathOfChild(context.state, one.child)));
+    one.stays === 'rolledBack' ||
+    (one.generation !== generation &&
+      plan.hasCurrentVersion(one) &&
+      (keepsRollback(plan, one) ||
+        isChangedElsewhere(
+          context.state.specOf(one),
+          spec,
+          pathOfChild(context.state, one.child),
+        )));
   const failed = kept.filter((one) =>
     one.generation === generation
       ? findHaltReason(plan, one) !== undefined
@@ -152,7 +145,9 @@ export function withoutHalted(
 }
 
 function mayHalt(state: OrchestratorState, instance: InstanceRecord): boolean {
-  return !instance.stays && !isFailureAccepted(state, instance);
+  return (
+    (!instance.stays || instance.stays === 'rolledBack') && !isFailureAccepted(state, instance)
+  );
 }
 
 /** The stored cause of a halt, or an empty string. */
@@ -197,7 +192,8 @@ export function explainRollbacks(
   context: ViewContext,
 ): string {
   const sites = instances.flatMap((instance) => {
-    const rollback = instance.generation === generation && reportedRollback(context, instance);
+    const isCurrent = instance.generation === generation || instance.stays === 'rolledBack';
+    const rollback = isCurrent && reportedRollback(context, instance);
     return rollback ? { name: instance.child ?? '', rollback } : [];
   });
   if (!sites[0]) return '';

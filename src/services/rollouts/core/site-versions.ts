@@ -348,7 +348,8 @@ export function ownRollbackOf(
   const from = findHistory(state, subjectOf(service))?.assigned?.version;
   const running = releaseOf(state, service);
   const releases = from && running ? { from, to: running } : undefined;
-  return { version, to, releases, reason: reportedReason(rejected.reason) };
+  const isRequested = currentVersion(service)?.cause === 'rollback' || undefined;
+  return { version, to, releases, isRequested, reason: reportedReason(rejected.reason) };
 }
 
 /**

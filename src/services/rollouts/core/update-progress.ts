@@ -248,6 +248,7 @@ function returnTarget(plan: ServicePlan): number | undefined {
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   const isPending = ({ displaces, generation, isStaging, stays }: InstanceRecord) =>
     (generation !== service.generation && !stays) ||
+    stays === 'restoring' ||
     ((isStaging || displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||

@@ -147,7 +147,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
   const { phase, reason, running, wanted } = serviceView(service, context);
   const rollback =
     phase === 'RUNNING' || phase === 'COMPLETED'
-      ? ownRollbackOf(context.state, service)
+      ? (ownRollbackOf(context.state, service) ?? service.parentOrders?.rolledBack)
       : undefined;
   const hold = describeHold(service, context);
   const status = describeWaitingFix(service, reason) ?? reason;

@@ -8,7 +8,7 @@ import { versionOf, withSharingOf } from '../../rollouts/core/versions.ts';
 import { SiteResolver } from './resolver.ts';
 import { withRowsAtRegion, withTableForSecrets } from './rollouts.ts';
 import { patchIn, withPatchIn } from './site-patches.ts';
-import { createTable, rowOfSite, rowsOf } from './site-table.ts';
+import { createTable, isSameItem, rowOfSite, rowsOf } from './site-table.ts';
 
 /**
  * The spec of an earlier generation, with what is declared now for the sites at and below `path`.
@@ -24,10 +24,14 @@ export function withCurrentValues(
   if (!stored || generation === service.generation) return stored;
   if (service.owner === 'parent') {
     const version = versionOf(service, generation);
-    return version ? withRowsAtRegion(state, service, version) : stored;
+    return version ? withRowsAtRegion(state, service, version, path) : stored;
   }
   const resolver = new SiteResolver(state);
-  const differs = stored.sealed?.used.some(({ name }) => resolver.differsBySite(`secrets.${name}`));
+  const differs = stored.sealed?.used.some(({ digest, name }) => {
+    const declared = resolver.sourceOf(path, `secrets.${name}`)?.item;
+    const isReplaced = declared && !isSameItem(declared, { digest, keys: [], texts: [] });
+    return isReplaced || resolver.differsBySite(`secrets.${name}`);
+  });
   const shared = withSharingOf(currentSpecOf(service), withoutUnshared(state, stored));
   const spec = differs ? withTableForSecrets(shared, resolver.paths) : shared;
   const table = spec.siteTable;

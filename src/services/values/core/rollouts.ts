@@ -5,7 +5,7 @@ import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { SiteItem } from '../../../core/model/spec/site-table-schema.ts';
+import { PATCH_INPUT, type SiteItem } from '../../../core/model/spec/site-table-schema.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -144,12 +144,13 @@ export function withRowsForRollback(
 
 /**
  * A region knows no declarations, so a site that never had the earlier version keeps the secrets
- * that the parent has assigned to it last.
+ * that the parent has assigned to it last. The child `renewed` gets the assigned values too.
  */
 export function withRowsAtRegion(
   state: OrchestratorState,
   service: ServiceRecord,
   target: VersionRecord,
+  renewed?: string,
 ): ServiceSpec {
   const stored = must(service.specs.get(target.generation), 'spec');
   const spec = withTableForSecrets(stored, ['']);
@@ -166,14 +167,17 @@ export function withRowsAtRegion(
   const acceptsNewSecrets = !current || !exceedsHostAccess(stored, assigned);
   const allowedRow = (path: string) => {
     const row = rowOfSite(table, path);
-    if (path === '' || (childrenThatRanIt.has(path) && !reachesBelowRegion(state, path)))
-      return row;
+    const isRenewed = childOf(path) === renewed;
+    const hasRunIt = childrenThatRanIt.has(path) && !reachesBelowRegion(state, path);
+    if (path === '' || (hasRunIt && !isRenewed)) return row;
     const own = current ? rowOfSite(current, path) : [];
     return table.inputs.map((input, column) => {
-      const item = input.startsWith('secrets.')
-        ? own[current?.inputs.indexOf(input) ?? -1]
-        : row[column];
+      const item = own[current?.inputs.indexOf(input) ?? -1];
       const earlier = row[column] ?? null;
+      if (!input.startsWith('secrets.'))
+        return isRenewed && input !== PATCH_INPUT ? (item ?? earlier) : earlier;
+      // The assigned version may not use a secret that the site has had all along.
+      if (hasRunIt && item === undefined) return earlier;
       if (acceptsNewSecrets || isSameItem(item, earlier)) return item ?? null;
       return isFromSameSecret(item, earlier) ? earlier : null;
     });

@@ -14,7 +14,8 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Places } from '../../reconcile/core/places.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { clusterOfInstance, heldGenerationOf, ordersOf, previousGenerationOf } from './orders.ts';
+import { heldGenerationOf } from './last-good.ts';
+import { clusterOfInstance, ordersOf, previousGenerationOf } from './orders.ts';
 
 /** Cached for the round, because finding the places of a spec visits every site. */
 const placesByPlan = new WeakMap<ServicePlan, Map<ServiceSpec, Places>>();
@@ -35,7 +36,7 @@ export function isDeselected(plan: ServicePlan, instance: InstanceRecord): boole
   const isOwn = clusterOfInstance(state, instance) === '';
   // A site applies a new placement to its own nodes when it switches.
   if (isOwn && service.owner === 'parent') return false;
-  const generation = isOwn ? instance.generation : heldGenerationOf(state, service, instance);
+  const generation = isOwn ? instance.generation : heldGenerationOf(state, instance);
   const serving = generation !== plan.generation && service.specs.get(generation);
   if (!serving || isAbsent(serving) || !isForEachPlace(serving)) return false;
   const place = plan.placeOf(instance) ?? OWN_NODES;

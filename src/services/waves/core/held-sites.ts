@@ -4,10 +4,21 @@ import type { InstanceReport } from '../../../core/model/messages/messages.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import {
+  assignedVersion,
+  type InstanceRecord,
+  type ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { hasVolumes } from '../../../data/core/volumes.ts';
+import {
+  entriesOf,
+  type Revision,
+  revisionsIn,
+  subjectOf,
+} from '../../../releases/core/history.ts';
+import { hasReleaseWorked } from '../../../releases/core/rollback-targets.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -15,13 +26,8 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
-import {
-  clusterOfInstance,
-  heldGenerationOf,
-  ordersForChild,
-  ordersOf,
-  pinOfChild,
-} from './orders.ts';
+import { heldGenerationOf } from './last-good.ts';
+import { clusterOfInstance, ordersForChild, ordersOf, pinOfChild } from './orders.ts';
 import { rolloutOf } from './records.ts';
 
 /** Whether the instance's site is not trying the version yet, so that it cannot fail there. */
@@ -54,36 +60,62 @@ export function isFailureAccepted(state: OrchestratorState, instance: InstanceRe
   return sites.has(clusterOfInstance(state, instance) || state.name);
 }
 
+/** The last release that has worked at this cluster. */
+export function goodReleaseOf(state: OrchestratorState, service: ServiceRecord) {
+  const entries = entriesOf(state, subjectOf(service));
+  // A return to a release that has worked gets no verdict of its own.
+  const isGood = (one: Revision) =>
+    one.outcome === 'worked' ||
+    ((one.cause === 'rollback' || one.cause === 'failure') &&
+      one.outcome === 'open' &&
+      hasReleaseWorked(entries, one));
+  return revisionsIn(entries).findLast(isGood)?.version || undefined;
+}
+
+/** A region reports the newest good release below it, whose data its replacement has to suit. */
+export function reportGoodRelease(
+  service: ServiceRecord,
+  copies: readonly InstanceRecord[],
+  { state }: ViewContext,
+): Partial<InstanceReport> {
+  if (!isForEachPlace(currentSpecOf(service))) return {};
+  const own = goodReleaseOf(state, service) ?? 0;
+  const newest = copies.reduce((most, one) => Math.max(most, one.goodRelease ?? 0), own);
+  return { goodRelease: newest || undefined, rolledBack: service.parentOrders?.rolledBack };
+}
+
 /**
- * Whether this cluster has been sent a held version, and has nothing that it could run meanwhile.
- * It then starts nothing, and asks for the previous version (waves/working-version-first).
+ * Whether this cluster has nothing to return to, or nothing to run while its version is held. It
+ * then starts nothing, and asks for an earlier version (waves/working-version-first).
  */
 export function needsPreviousVersion(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isHeld = service.parentOrders?.released?.length === 0;
-  return isHeld && !hasWorked(service) && state.countOf(service.key) === 0;
+  const { hasFallback, released } = service.parentOrders ?? {};
+  if (hasFallback && goodReleaseOf(state, service) === undefined) return true;
+  return released?.length === 0 && !hasWorked(service) && state.countOf(service.key) === 0;
 }
 
 /** The parent's side of `needsPreviousVersion`. An unplaced instance has nothing to run either. */
 export function supplyEmptySites(plan: ServicePlan): void {
   const { context, decisions, service } = plan;
   const { observations, state } = context;
-  const orders = ordersOf(state, service);
-  if (!orders.released) return;
   for (const instance of plan.kept) {
+    const isAsking = observations.reportOf(instance)?.needsPrevious;
+    if ((instance.child !== null && !isAsking) || instance.stays || plan.isFull) continue;
     const cluster = clusterOfInstance(state, instance);
-    const isEmpty = instance.child === null || observations.reportOf(instance)?.needsPrevious;
-    if (!isEmpty || instance.stays || cluster === '' || plan.isFull) continue;
-    if (ordersForChild(orders, cluster).released?.length !== 0) continue;
-    if (problemAtChild(plan.spec, cluster) !== null) continue; // values/skip-if-missing
-    const spec = withCurrentValues(
-      state,
-      service,
-      heldGenerationOf(state, service, instance),
-      cluster,
-    );
-    if (spec && !isAbsent(spec) && problemAtChild(spec, cluster) === null)
+    const { version = 0 } = observations.children.get(cluster) ?? {};
+    if (cluster === '' || (isAsking && version < assignedVersion(instance))) continue;
+    const isHeld = ordersForChild(ordersOf(state, service), cluster).released?.length === 0;
+    if (isHeld ? hasEarlierVersion(plan, instance, cluster) : isAsking)
       decisions.push({ do: 'keepBehind', instance: instance.id });
   }
+}
+
+function hasEarlierVersion(plan: ServicePlan, instance: InstanceRecord, cluster: string): boolean {
+  const { state } = plan.context;
+  if (instance.rollback) return !instance.rollback.isSent;
+  if (problemAtChild(plan.spec, cluster) !== null) return false; // values/skip-if-missing
+  const spec = withCurrentValues(state, plan.service, heldGenerationOf(state, instance), cluster);
+  return !!spec && !isAbsent(spec) && problemAtChild(spec, cluster) === null;
 }
 
 /** Gives a removed member to the sites that stay on a version which still has it. */
@@ -100,7 +132,7 @@ export function supplyRemovedMember(plan: ServicePlan): void {
     for (const { child, stays } of sibling.kept) {
       const cluster = pathOfChild(state, child);
       if (!stays || cluster === '' || covered.has(cluster) || !isForEachPlace(spec)) continue;
-      if (stays === 'deselected') continue;
+      if (stays === 'deselected' || stays === 'rolledBack') continue;
       if (stays === 'pinned' ? !pinOfChild(state, service, cluster)?.version : !isHeld) continue;
       covered.add(cluster);
       for (const part of plan.parts) part.createAt(cluster);

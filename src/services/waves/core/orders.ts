@@ -132,19 +132,6 @@ export function previousGenerationOf(state: OrchestratorState, service: ServiceR
   return rolloutOf(state, service)?.members.find(({ key }) => key === service.key)?.previous ?? 0;
 }
 
-/**
- * The generation for a held site that has nothing to run. A site may have migrated its data with
- * any version that was released to it, so it never gets an earlier one.
- */
-export function heldGenerationOf(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  { releasedGeneration = 0 }: InstanceRecord,
-): number {
-  const released = service.specs.has(releasedGeneration) ? releasedGeneration : 0;
-  return Math.max(released, previousGenerationOf(state, service));
-}
-
 /** Whether waves judge the version here. A site still judges it for its own nodes. */
 export function isInWaves(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!ordersOf(state, service).waves || service.rejected) return false;

@@ -19,3 +19,5 @@ export function explainPins(rollout: RolloutRecord | undefined): string {
   const pins = rollout?.pins.map(({ site, version }) => `${site} to version ${version}`) ?? [];
   return pins.length > 0 ? `pinned: ${listNames(pins)}` : '';
 }
+
+export const RESTORING = 'starting its last good release first';

@@ -5,6 +5,7 @@ import type { RolloutPolicy } from '../../../core/model/rollouts/policy.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
+import { entriesOf, findProvenRevision, subjectOf } from '../../../releases/core/history.ts';
 import type { SiteView } from '../../sites/core/schema.ts';
 import type { WaveWithSites } from './waves.ts';
 
@@ -128,7 +129,19 @@ export function wavePolicyOf({ cause, policy }: RolloutRecord): RolloutPolicy | 
 /** The generations whose specs a held or a pinned site may still need. */
 export function retainedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
   const own = rolloutOf(state, service)?.members.filter(({ key }) => key === service.key) ?? [];
-  return [...pinnedGenerations(state, service), ...own.map(({ previous }) => previous)];
+  const kept = [...pinnedGenerations(state, service), ...fallbackGenerations(state, service)];
+  return [...kept, ...own.map(({ previous }) => previous)];
+}
+
+/** The generations that sites may be sent because of their own verdicts (last-good.ts). */
+export function fallbackGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
+  const instances = state.instancesOf(service.key);
+  const entries = entriesOf(state, subjectOf(service));
+  const good = [...new Set(instances.map(({ goodRelease }) => goodRelease))].map(
+    (release) => release && findProvenRevision(entries, release)?.generations[service.key],
+  );
+  const others = instances.map((one) => one.rollback?.generation ?? one.migratedGeneration);
+  return [...good, ...others].filter((one) => one !== undefined);
 }
 
 export function pinnedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {

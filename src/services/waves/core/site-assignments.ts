@@ -5,33 +5,42 @@
  *  - waves/held-with-the-entry: The log entry that pauses, halts or supersedes a version also holds
  *    it in the desired state of each site, for all members, whether or not the site is online.
  *  - waves/working-version-first: A site that has nothing to run, and to which the version has not
- *    been released, gets the last version that was released to it, or else the one that has worked.
+ *    been released, gets its last good release, or else the one that has worked at the others.
  */
 
-import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { isUndone, type RolloutOrders } from '../../../core/model/rollouts/orders.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
+import type {
+  InstanceRecord,
+  RecordedRollback,
+  ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import { assignedVersion, sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import {
-  currentSpecOf,
-  isOutdatedInstance,
-  siblingInstancesOn,
-} from '../../applications/core/members.ts';
+import { releaseOf } from '../../../releases/core/numbers.ts';
+import { currentSpecOf, isOutdatedInstance } from '../../applications/core/members.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
+import { shortReason } from '../../sites/core/own-overview.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import {
+  findFallback,
+  findSiteGenerations,
+  hasFallback,
+  heldGenerationOf,
+  membersAtSite,
+  noteMigration,
+  serviceOf,
+} from './last-good.ts';
+import {
   clusterOfInstance,
   findReleasedSites,
-  heldGenerationOf,
   keptOwnGeneration,
   ordersForChild,
   ordersOf,
@@ -48,6 +57,15 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
   for (const subject of changes.part(ChangedRollouts))
     for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? [])
       for (const one of state.instancesOf(key)) instances.add(one);
+  for (const instance of [...instances]) {
+    if (!instance || instance.leaving !== null || clusterOfInstance(state, instance) === '')
+      continue;
+    // A member that is updated or added ends the rollback of all (applications/retry-together).
+    const members = instance.rollback ? [] : membersAtSite(state, instance);
+    if (!members.some(({ rollback }) => rollback)) continue;
+    storeRollback(state, instance, undefined, changes);
+    for (const one of members) instances.add(one);
+  }
   for (const instance of instances) {
     const service = instance && state.services.get(instance.service);
     if (!instance || !service || service.deleting || instance.leaving !== null) continue;
@@ -82,12 +100,8 @@ function updateAssignment(update: AssignmentUpdate): void {
   const { changes, instance, state } = update;
   const set = Object.entries(followOrders(update)).filter(([, value]) => value !== undefined);
   const orders: RolloutOrders | undefined = set.length > 0 ? Object.fromEntries(set) : undefined;
-  if (
-    orders?.released?.length !== 0 &&
-    instance.child !== null &&
-    instance.haltReason === undefined
-  )
-    instance.releasedGeneration = instance.generation;
+  if (instance.rollback?.isSent) renewValues(update, instance.rollback.generation);
+  if (orders?.released?.length !== 0 && instance.child !== null) noteMigration(state, instance);
   if (isEqual(orders, instance.orders)) return;
   instance.orders = orders;
   reviseAssignment(state, instance, changes);
@@ -101,13 +115,21 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
   const pin = pins?.find(({ site }) => site === '');
   if (pin) {
     instance.stays = 'pinned';
+    if (instance.rollback) storeRollback(state, instance, undefined, update.changes);
     // Only the site knows whether it serves a later version, which makes the pin a rollback.
     const undone = { first: (pin.version ?? 0) + 1, last: Number.MAX_SAFE_INTEGER };
     return moveTo(update, pin.version) ? { undone } : { released: [] };
   }
-  const isBehind = instance.stays === 'behind' && given.released?.length === 0;
+  if (keepsRequestedRollback(update)) {
+    instance.stays = 'rolledBack';
+    return { ...instance.orders, pins };
+  }
+  const isBehind =
+    instance.stays === 'restoring'
+      ? findFallback(state, instance) !== undefined
+      : instance.stays === 'behind' && given.released?.length === 0;
   const isDeselected = instance.stays === 'deselected' && given.waves === 'running';
-  if ((isBehind || isDeselected) && moveTo(update, heldGenerationOf(state, service, instance))) {
+  if ((isBehind || isDeselected) && moveTo(update, heldGenerationOf(state, instance))) {
     // A region must not pass a version on that only some of its sites were allowed to run.
     const isUnproven = instance.generation > previousGenerationOf(state, service);
     // A superseded version may have been halted since its release.
@@ -120,7 +142,56 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
   const undone = toUndoneGenerations(service, given);
   const hasRollback = undone && sentGenerationOf(instance) > undone.last;
   const orders = ordersForSentVersion(update, { ...given, undone });
-  return { ...orders, undone: hasRollback ? undone : undefined, pins };
+  const own = { hasFallback: undefined, rolledBack: undefined };
+  return { ...orders, ...own, undone: hasRollback ? undone : undefined, pins };
+}
+
+/** Whether the current generation has only new settings (waves/rollback-is-wanted). */
+function keepsRequestedRollback({ instance, service, state }: AssignmentUpdate): boolean {
+  if (!instance.rollback?.isRequested || instance.generation === service.generation) return false;
+  return releaseOf(state, service) === instance.release;
+}
+
+function renewValues(update: AssignmentUpdate, generation: number): void {
+  const { changes, cluster, instance, service, state } = update;
+  const spec = withCurrentValues(state, service, generation, cluster);
+  if (!spec || problemAtChild(spec, cluster) !== null) return;
+  if (changeAtChild(service.specs.get(generation) ?? spec, spec, cluster) === 'none') return;
+  service.specs.set(generation, spec);
+  reviseAssignment(state, instance, changes);
+}
+
+/** Records or ends the rollback of all members at the instance's site. */
+export function storeRollback(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  rollback: Omit<RecordedRollback, 'generation'> | undefined,
+  changes: Changes,
+): void {
+  const generations = rollback && findSiteGenerations(state, instance, rollback.release);
+  for (const one of membersAtSite(state, instance)) {
+    const [before, generation] = [one.rollback, generations?.get(one)];
+    one.rollback = rollback && generation ? { ...rollback, generation } : undefined;
+    if (one.rollback) one.migratedGeneration = undefined;
+    if (before?.isSent || one.rollback?.isSent) reviseAssignment(state, one, changes);
+    // The reports until now are about another program (reports/ignore-stale).
+    if (before?.isSent && !one.rollback) one.since = assignedVersion(one);
+    changes.changedInstances.add(one.id);
+    changes.changedServices.add(one.service);
+  }
+}
+
+/** The orders in the instance's assignment, which are those of its rollback if that is sent. */
+export function sentOrdersOf(state: OrchestratorState, instance: InstanceRecord) {
+  const { orders, release: from = 0, rollback } = instance;
+  if (!rollback?.isSent)
+    return hasFallback(state, instance) ? { ...orders, hasFallback: true as const } : orders;
+  const pins = orders?.pins && { pins: orders.pins };
+  const version = sentGenerationOf(instance);
+  if (rollback.generation >= version) return pins;
+  const releases = { from, to: rollback.release };
+  const rolledBack = { version, releases, reason: shortReason(rollback.reason) };
+  return { ...pins, undone: { first: rollback.generation + 1, last: version }, rolledBack };
 }
 
 /** `given` is about the current version, which the site may not have been sent. */
@@ -180,24 +251,48 @@ function moveTo(update: AssignmentUpdate, generation: number | null): boolean {
   return true;
 }
 
-/** Returns the held members at the instance's site to their `heldGenerationOf`. */
+/** Answers a site that has nothing to run (waves/last-good-first, waves/working-version-first). */
 export function keepBehind(state: OrchestratorState, id: string, changes: Changes): void {
   const instance = state.instances.get(id);
-  for (const one of instance ? withSiblingInstances(state, instance) : []) {
-    one.stays ??= 'behind';
+  if (!instance || instance.stays) return;
+  if (instance.rollback) {
+    storeRollback(state, instance, { ...instance.rollback, isSent: true }, changes);
+    return;
+  }
+  const cluster = clusterOfInstance(state, instance);
+  const fallback = findFallback(state, instance);
+  const isComplete =
+    fallback &&
+    [...fallback].every(([one, generation]) => {
+      const spec = withCurrentValues(state, serviceOf(state, one), generation, cluster);
+      return spec && problemAtChild(spec, cluster) === null;
+    });
+  for (const one of membersAtSite(state, instance)) {
+    if (isComplete === false) one.goodRelease = undefined;
+    // A site waits until an assignment has no fallback.
+    reviseAssignment(state, one, changes);
+  }
+  holdMembers(state, instance, isComplete ? 'restoring' : 'behind', changes);
+}
+
+/** Returns the members at the instance's site to their `heldGenerationOf`. */
+function holdMembers(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  stays: 'behind' | 'restoring',
+  changes: Changes,
+): void {
+  for (const one of membersAtSite(state, instance)) {
+    one.stays ??= stays;
     changes.changedInstances.add(one.id);
     changes.changedServices.add(one.service);
   }
 }
 
-function withSiblingInstances(state: OrchestratorState, instance: InstanceRecord) {
-  const service = must(state.services.get(instance.service), 'a service');
-  return [instance, ...siblingInstancesOn(state, service, instance.child ?? '')];
-}
-
 /**
- * Delivers a change of values to the sites that may not have the current program: to pinned sites,
- * and to a held site if it is the only one affected. A wider change has to pass the waves.
+ * Delivers a change of values to the sites that may not have the current program: to pinned and
+ * rolled back sites, and to a held site if it is the only one affected. A wider change has to pass
+ * the waves.
  */
 export function passValuesOn(
   state: OrchestratorState,
@@ -206,25 +301,34 @@ export function passValuesOn(
   changes: Changes,
 ): void {
   const rollout = rolloutOf(state, service);
-  if (!rollout || (rollout.pins.length === 0 && !findReleasedSites(rollout))) return;
-  const affected = state.instancesOf(service.key).filter((one) => {
+  const isAffected = (one: InstanceRecord) => {
     const cluster = clusterOfInstance(state, one);
     return cluster !== '' && changeAtChild(before, currentSpecOf(service), cluster) !== 'none';
-  });
-  const isUnreleased = ({ releasedGeneration = 0, service: key }: InstanceRecord) =>
-    rollout.members.some((one) => one.key === key && releasedGeneration <= one.previous);
+  };
+  for (const one of state.instancesOf(service.key))
+    if (one.rollback?.isSent && isAffected(one)) {
+      reviseAssignment(state, one, changes);
+      changes.changedInstances.add(one.id);
+    }
+  if (!rollout || (rollout.pins.length === 0 && !findReleasedSites(rollout))) return;
+  const affected = state.instancesOf(service.key).filter(isAffected);
+  const isUnreleased = (one: InstanceRecord) => {
+    const previous = previousGenerationOf(state, serviceOf(state, one));
+    const isHeld = one.generation <= previous || one.orders?.released?.length === 0;
+    return isHeld && !one.rollback?.isRequested && heldGenerationOf(state, one) <= previous;
+  };
   const mayStayBehind = (one: InstanceRecord) =>
     rollout.cause === 'update' &&
     affected.length === 1 &&
-    withSiblingInstances(state, one).every(isUnreleased);
+    membersAtSite(state, one).every(isUnreleased);
   for (const instance of affected.filter((one) => one.stays === 'pinned' || mayStayBehind(one))) {
     const cluster = clusterOfInstance(state, instance);
-    const generation = instance.stays ? instance.generation : previousGenerationOf(state, service);
+    const generation = instance.stays ? instance.generation : heldGenerationOf(state, instance);
     const spec = withCurrentValues(state, service, generation, cluster);
     if (!spec || problemAtChild(spec, cluster) !== null) continue;
     if (changeAtChild(service.specs.get(generation) ?? spec, spec, cluster) === 'none') continue;
     service.specs.set(generation, spec);
-    keepBehind(state, instance.id, changes);
+    holdMembers(state, instance, 'behind', changes);
     reviseAssignment(state, instance, changes);
   }
 }

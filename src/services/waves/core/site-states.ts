@@ -40,7 +40,7 @@ import { shortReason } from '../../sites/core/own-overview.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { changeAtChild, pathOfChild } from '../../values/core/child-specs.ts';
 import { activationIn, clusterOfInstance, ordersOf, previousGenerationOf } from './orders.ts';
-import { DESELECTED } from './reasons.ts';
+import { DESELECTED, RESTORING } from './reasons.ts';
 import type { RolloutRecord } from './records.ts';
 import { servicesOfRollout, wavePolicyOf } from './records.ts';
 
@@ -93,7 +93,8 @@ export function assessSites(
     const isIdle = stopOf(service) !== undefined;
     for (const [path, progress] of assessService(service, context, sitesOf, budget)) {
       const name = path || state.name;
-      if (!untested && !isAffected(path))
+      if (progress.state === 'pinned') sites.set(name, { ...progress, isAffected: false });
+      else if (!untested && !isAffected(path))
         unaffected.set(
           name,
           isIdle ? (unaffected.get(name) ?? ACTIVE) : worstOf(unaffected.get(name), progress),
@@ -252,6 +253,8 @@ function assessInstance(
 ): SiteProgress {
   const { observations, state } = context;
   const cluster = clusterOfInstance(state, instance);
+  if (instance.stays === 'rolledBack')
+    return { state: 'pinned', reason: `rolled back: ${instance.rollback?.reason}` };
   const isCurrent = instance.generation === service.generation;
   const reported = reportedRollback(context, instance);
   const rollback =
@@ -266,6 +269,7 @@ function assessInstance(
   const hold = isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
+  if (instance.stays === 'restoring') return { state: 'queued', reason: RESTORING };
   if (instance.stays || (isHeld && !isCurrent))
     return { state: 'queued', reason: 'the version has not been released to this site' };
   if (isCurrent && isProven && !isUpdatingCopies(instance, observations)) return ACTIVE;
@@ -331,7 +335,7 @@ export function reportOutcomes(
     else if (below && instance.generation === service.generation)
       for (const one of below) add(joinSitePath(cluster, one.site), one);
     else if (cluster === '' || own.state === 'failed' || own.state === 'skipped') add(cluster, own);
-    else if (instance.stays === 'deselected') add(cluster, own);
+    else if (instance.stays === 'deselected' || own.state === 'pinned') add(cluster, own);
   }
   // The nearest sites come first, so that a child cannot displace its neighbours.
   const depthOf = ({ site }: SiteOutcome) => (site === '' ? 0 : site.split('/').length);

@@ -1,0 +1,190 @@
+/** What a parent sends to a replacement box, and to a site that a person has rolled back. */
+import { describe, expect, test } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { applicationKind } from '../../src/services/applications/core/kind.ts';
+import { siteView } from '../../src/services/sites/core/site-views.ts';
+import { CHECKED, DEADLINE_SECONDS, openShop, WAVES } from '../sim/migrating-shop.ts';
+import { closeWindows, WaveFleet } from '../sim/wave-fleet.ts';
+
+const SLOW = { update: { provenAfter: '10s', deadline: '20s', maxFailures: 2 } };
+
+/** The distinct values of `read` while the seconds pass, without the empty ones. */
+async function watch(run: (seconds: number) => Promise<void>, seconds: number, read: () => string) {
+  const seen: string[] = [];
+  for (let step = 0; step < 2 * seconds; step++) {
+    await run(0.5);
+    if (read() !== '' && read() !== seen.at(-1)) seen.push(read());
+  }
+  return seen;
+}
+
+async function rollBackAt(fleet: WaveFleet, path: string, to?: number): Promise<void> {
+  const site = fleet.world.orchestrator(path);
+  const context = must(site.driver, path).core.viewContext(site.clock.nowMs());
+  const { name } = must(applicationKind.views(context)[0], 'the application');
+  const result = await fleet.world.submit(site, { type: 'rollbackApplication', name, to });
+  expect(result).toMatchObject({ value: { effect: 'changed' } });
+  await fleet.run(20);
+}
+
+describe.each([
+  ['a', 'b'],
+  ['north/a', 'north/b'],
+])('waves/last-good-first: a replacement box at %s', (a, b) => {
+  const watchFleet = (fleet: WaveFleet, seconds: number) =>
+    watch(
+      (some) => fleet.run(some),
+      seconds,
+      () => fleet.versionsAt(a),
+    );
+
+  test.each([{}, WAVES])('returns from a bad release without its uplink: %j', async (common) => {
+    const fleet = await WaveFleet.start([a], { ...CHECKED, ...SLOW, ...common });
+    await fleet.run(15);
+    await fleet.release({ db: '1', till: 'hangs' }, 5);
+    await fleet.replace(a);
+    await fleet.run(1);
+    for (let step = 0; step < 120 && !fleet.versionsAt(a).includes('hangs'); step++)
+      await fleet.run(0.5);
+    expect(fleet.versionsAt(a)).toContain('hangs');
+    fleet.cutOff(a);
+    await fleet.run(3 * DEADLINE_SECONDS);
+    expect(fleet.versionsAt(a)).toBe('1 1');
+  });
+
+  test("runs the members of the good release with today's values, then the wanted one", async () => {
+    const fleet = await WaveFleet.start([a], SLOW);
+    await fleet.run(15);
+    await fleet.declare(a, { values: { KEY: 'first' } });
+    await fleet.run(40);
+    await fleet.release('2', 2, ['db', 'web']);
+    await fleet.declare(a, { values: { KEY: 'today' } });
+    await fleet.replace(a);
+    const read = () =>
+      `${fleet.membersAt(a)} ${fleet.versionsAt(a)} ${fleet.running('KEY')}`.trim();
+    const seen = await watch((some) => fleet.run(some), 70, read);
+    // A region is not sent the values of a removed member.
+    const keys = a === 'a' ? 'todaytoday' : '(todayfirst|firsttoday)';
+    expect(seen.join(';')).toMatch(new RegExp(`shop-db,shop-till 1 1 ${a}:${keys};`));
+    expect(seen.at(-1)).toBe(`shop-db,shop-web 2 2 ${a}:todaytoday`);
+    expect(fleet.application.versions.at(-1)?.outcome).toBe('worked');
+  });
+
+  test('starts a release that has worked there at once', async () => {
+    const fleet = await WaveFleet.start([a], {});
+    await fleet.release('2', 20);
+    await fleet.replace(a);
+    expect((await watchFleet(fleet, 20)).join()).toMatch(/^(2,)?2 2$/);
+  });
+
+  test('starts the good release while its window is closed', async () => {
+    const fleet = await WaveFleet.start([a], {});
+    await closeWindows(fleet, [a], 120);
+    await fleet.release('2');
+    await fleet.replace(a);
+    await fleet.run(40);
+    expect(fleet.versionsAt(a)).toBe('1 1');
+  });
+
+  test('goes on to the wanted release if the good one fails', async () => {
+    const fleet = await WaveFleet.start([a], SLOW);
+    await fleet.run(15);
+    await fleet.release('2', 2);
+    fleet.crashing.add(`${a} 1 shop-till`);
+    await fleet.replace(a);
+    await fleet.run(80);
+    expect(fleet.versionsAt(a)).toBe('2 2');
+    expect(fleet.application.versions.at(-1)).toMatchObject({ version: 2, outcome: 'worked' });
+  });
+
+  test('does not start a release that the root has rolled back', async () => {
+    const fleet = await WaveFleet.start([a], {});
+    await fleet.release('2', 20);
+    fleet.cutOff(a);
+    await fleet.send({ type: 'rollbackApplication', name: 'shop' });
+    await fleet.replace(a);
+    await fleet.run(40);
+    expect(fleet.versionsAt(a)).toBe('1 1');
+  });
+
+  test('keeps the rollback and the halt of a migration, until the fix', async () => {
+    const c = a.replace(/a$/, 'c');
+    const shop = await openShop(`${a} ${b} ${c}`, {});
+    const { fleet } = shop;
+    await shop.run(30);
+    fleet.crashing.add(`${b} 2 shop-till`);
+    await shop.release('2', '2', 3 * DEADLINE_SECONDS);
+    await shop.restoreOnNewBox(b);
+    expect((await watch(shop.run, 60, () => fleet.versionsAt(b))).join()).not.toContain('2');
+    expect([a, b, c].map((one) => fleet.versionsAt(one))).toEqual(['1 2', '1 1', '1 1']);
+    expect(fleet.view).toMatchObject({ state: 'halted', reason: expect.stringMatching(/\bb\b/) });
+    await shop.release('2', '4', 5 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['4', '4', '4']);
+  });
+
+  test.each([
+    ['2', ['2']],
+    ['hangs', ['hangs', '1']],
+  ])('waves/never-behind-the-data: with the till %s, it runs %j', async (till, expected) => {
+    const shop = await openShop(a, { ...CHECKED, ...SLOW });
+    await shop.run(30);
+    await shop.release('2', till, 6);
+    expect(shop.schema).toBe(2);
+    await shop.restoreOnNewBox(a);
+    expect(await watch(shop.run, 90, () => shop.tills().join())).toEqual(expected);
+  });
+});
+
+describe.each([
+  ['a', 'b', {}],
+  ['a', 'b', WAVES],
+  ['north/a', 'north/b', {}],
+  ['north/a', 'north/b', WAVES],
+])('waves/rollback-is-wanted: %s beside %s with %j', (a, b, common) => {
+  async function rollBack() {
+    const fleet = await WaveFleet.start([a, b], common);
+    await fleet.declare(a, { values: { KEY: 'first' } });
+    await fleet.run(30);
+    await fleet.release({ db: '1', till: '2' }, 30);
+    await fleet.declare(a, { values: { KEY: 'today' } });
+    await fleet.run(30);
+    await rollBackAt(fleet, a, 1);
+    return fleet;
+  }
+
+  function expectRollback(fleet: WaveFleet, key: string): void {
+    expect([fleet.versionsAt(a), fleet.versionsAt(b)]).toEqual(['1 1', '1 2']);
+    expect(fleet.running('KEY')).toBe(`${a}:${key}${key} ${b}:oldold`);
+    const reason = expect.stringContaining('rolled back');
+    expect(fleet.site(a)).toMatchObject({ version: 1, reason });
+    const { services } = must(siteView(a, fleet.context), a);
+    expect(services.find(({ name }) => name === 'shop-till')).toMatchObject({ reason });
+    if (a === 'a') expect(fleet.application).toMatchObject({ phase: 'DEGRADED', reason });
+  }
+
+  test("has today's values, and outlasts a new value and a new box", async () => {
+    const fleet = await rollBack();
+    expectRollback(fleet, 'today');
+    await fleet.declare(a, { values: { KEY: 'new' } });
+    await fleet.run(40);
+    expectRollback(fleet, 'new');
+    await fleet.replace(a);
+    await fleet.run(40);
+    expectRollback(fleet, 'new');
+    await fleet.release({ db: '3', till: '2' }, 60);
+    expect(fleet.running()).toMatch(new RegExp(`^${a}:(32|23) ${b}:(32|23)$`));
+    expect([fleet.application.phase, fleet.view.state]).toEqual(['RUNNING', 'complete']);
+  });
+
+  test.each(a === 'a' ? ['site', 'root'] : ['site'])('ends with --to at the %s', async (where) => {
+    const fleet = await rollBack();
+    await fleet.declare(a, { values: { KEY: 'new' } });
+    await fleet.run(40);
+    if (where === 'site') await rollBackAt(fleet, a, 2);
+    else await fleet.send({ type: 'rollbackApplication', name: 'shop', to: 2 });
+    await fleet.run(40);
+    expect(fleet.versionsAt(a)).toBe('1 2');
+    expect(fleet.running('KEY')).toBe(`${a}:newnew ${b}:oldold`);
+    expect(fleet.application.phase).toBe('RUNNING');
+  });
+});
