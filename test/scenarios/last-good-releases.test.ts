@@ -1,8 +1,10 @@
 /** What a parent sends to a replacement box, and to a site that a person has rolled back. */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { sealSecret } from '../../src/core/kinds/secret/seal.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
+import { cipher } from '../../src/services/values/core/testing/fleet.ts';
 import { CHECKED, DEADLINE_SECONDS, openShop, WAVES } from '../sim/migrating-shop.ts';
 import { closeWindows, WaveFleet } from '../sim/wave-fleet.ts';
 
@@ -43,7 +45,7 @@ describe.each([
     await fleet.run(15);
     await fleet.release({ db: '1', till: 'hangs' }, 5);
     await fleet.replace(a);
-    await fleet.run(1);
+    expect((await watchFleet(fleet, 8)).join()).toMatch(/^(1,)?1 1$/);
     for (let step = 0; step < 120 && !fleet.versionsAt(a).includes('hangs'); step++)
       await fleet.run(0.5);
     expect(fleet.versionsAt(a)).toContain('hangs');
@@ -83,7 +85,7 @@ describe.each([
     await fleet.release('2');
     await fleet.replace(a);
     await fleet.run(40);
-    expect(fleet.versionsAt(a)).toBe('1 1');
+    expect([fleet.versionsAt(a), fleet.sitesThatRan('2')]).toEqual(['1 1', []]);
   });
 
   test('goes on to the wanted release if the good one fails', async () => {
@@ -105,6 +107,20 @@ describe.each([
     await fleet.replace(a);
     await fleet.run(40);
     expect(fleet.versionsAt(a)).toBe('1 1');
+  });
+
+  test('is not given a release whose failure at its site was tolerated', async () => {
+    const rollout = { waves: [{ name: 'all', share: '100%', maxFailed: '50%' }] };
+    const fleet = await WaveFleet.start([a, b], { rollout });
+    fleet.crashing.add(`${a} 2`);
+    await fleet.release('2', 40);
+    expect([fleet.running(), fleet.view.state]).toEqual([`${a}:11 ${b}:22`, 'complete']);
+    fleet.crashing.clear();
+    await fleet.replace(a);
+    expect((await watchFleet(fleet, 30)).join()).toMatch(/^(1,)?1 1$/);
+    await fleet.declare(a, { values: { KEY: 'corrected' } });
+    await fleet.run(40);
+    expect(fleet.running()).toBe(`${a}:22 ${b}:22`);
   });
 
   test('keeps the rollback and the halt of a migration, until the fix', async () => {
@@ -186,5 +202,53 @@ describe.each([
     expect(fleet.versionsAt(a)).toBe('1 2');
     expect(fleet.running('KEY')).toBe(`${a}:newnew ${b}:oldold`);
     expect(fleet.application.phase).toBe('RUNNING');
+  });
+});
+
+describe.each(['a', 'north/a'])('waves/rollback-is-wanted: at %s', (path) => {
+  test('outlasts a value that was changed while the site was offline', async () => {
+    const fleet = await WaveFleet.start([path], {});
+    await fleet.declare(path, { values: { KEY: 'first' } });
+    await fleet.run(20);
+    await fleet.release('2', 20);
+    fleet.cutOff(path);
+    await fleet.run(120);
+    await rollBackAt(fleet, path);
+    await fleet.declare(path, { values: { KEY: 'new' } });
+    await fleet.run(10);
+    fleet.reconnect(path);
+    await fleet.run(120);
+    expect([fleet.running(), fleet.running('KEY')]).toEqual([`${path}:11`, `${path}:newnew`]);
+  });
+
+  test.each([{}, { site: path }])('a single service gets a new secret for %j', async (scope) => {
+    const fleet = await WaveFleet.start([path], {});
+    const { world } = fleet;
+    const storeSecret = (TOKEN: string) => {
+      const spec = sealSecret('token', { ...scope, data: { TOKEN } }, cipher);
+      return fleet.send(
+        { type: 'applyResource', kind: 'Secret', name: 'token', labels: {}, spec },
+        30,
+      );
+    };
+    const programs = () =>
+      world.nodes
+        .flatMap(({ host }) => host.running().map((id) => must(host.instances.get(id), id)))
+        .filter(({ assignment }) => assignment.service === 'pos')
+        .map(({ assignment: { spec } }) => `${spec.env.VERSION} ${spec.sealed?.texts}`);
+    await storeSecret('first');
+    for (const VERSION of ['1', '2']) {
+      const secrets = [{ name: 'token' }];
+      await fleet.apply('pos', { replicas: 'per-site', env: { VERSION }, secrets });
+      await fleet.run(30);
+    }
+    await storeSecret('second');
+    const name = path === 'a' ? 'parent:pos' : 'parent:pos.2';
+    const request = { type: 'rollbackService', name, to: 1 } as const;
+    expect(await world.submit(world.orchestrator(path), request)).toMatchObject({ ok: true });
+    await fleet.run(30);
+    expect(programs()).toEqual([expect.stringMatching(/^1 .*second/)]);
+    await storeSecret('third');
+    expect(programs()).toEqual([expect.stringMatching(/^1 .*third/)]);
   });
 });

@@ -24,7 +24,7 @@ import { clusterUsage } from '../../../services/self-organising/core/cluster-usa
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
 import {
   goodReleaseOf,
-  reportGoodRelease,
+  reportVerdicts,
   reportWaiting,
 } from '../../../services/waves/core/held-sites.ts';
 import { reportOutcomes } from '../../../services/waves/core/site-states.ts';
@@ -286,7 +286,7 @@ export class ClusterStatus {
       ...reportTrial(service, assignment, report, context),
       ...reportSilence(service, copies, report),
       ...reportHold(service, assignment, report, context),
-      ...reportGoodRelease(service, copies, context),
+      ...reportVerdicts(service, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),
       ...(!assignment.removal && reportStop(service, copies, context)),

@@ -149,8 +149,10 @@ export function changeSettings(
   changes: Changes,
 ): void {
   service.specs.set(service.generation, spec);
-  for (const instance of state.instancesOf(service.key))
+  for (const instance of state.instancesOf(service.key)) {
     if (instance.generation === service.generation) reviseAssignment(state, instance, changes);
+    if (instance.rollback) changes.changedInstances.add(instance.id); // waves/rollback-is-wanted
+  }
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The ways in which a version fails at one instance. */
 
 import { listNames } from '../../../core/base/list-names.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import {
   type InstanceRecord,
   type ServiceRecord,
@@ -83,8 +84,8 @@ export function pauseDeadlines(plan: ServicePlan): void {
 }
 
 /** Whether the instance's site has had a good release, but not on its present box. */
-export function isOnNewBox({ context }: ServicePlan, instance: InstanceRecord): boolean {
-  if (instance.goodRelease === undefined) return false;
+export function isOnNewBox({ context, spec }: ServicePlan, instance: InstanceRecord): boolean {
+  if (instance.goodRelease === undefined || !isForEachPlace(spec)) return false;
   const report = context.observations.reportOf(instance);
   return report !== null && report.goodRelease === undefined;
 }

@@ -161,7 +161,8 @@ function acceptVersion(
     if (change === 'settings') changeSettings(state, service, spec, changes);
     else service.specs.set(service.generation, spec);
   }
-  if (!current && assigned.activation === 'held') service.pendingSwitch = { from: 0 };
+  const isUnstarted = assigned.activation === 'held' || service.parentOrders?.hasFallback;
+  if (!current && isUnstarted) service.pendingSwitch = { from: 0 };
   service.pendingSwitch &&= {
     from: service.pendingSwitch.from,
     ...(servesUndoneVersion(service) && { isRollback: true }),
@@ -348,7 +349,8 @@ export function ownRollbackOf(
   const from = findHistory(state, subjectOf(service))?.assigned?.version;
   const running = releaseOf(state, service);
   const releases = from && running ? { from, to: running } : undefined;
-  const isRequested = currentVersion(service)?.cause === 'rollback' || undefined;
+  // A parent of protocol 1 sends no releases, and would drop a report with this field.
+  const isRequested = (releases && currentVersion(service)?.cause === 'rollback') || undefined;
   return { version, to, releases, isRequested, reason: reportedReason(rejected.reason) };
 }
 

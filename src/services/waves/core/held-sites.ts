@@ -19,7 +19,7 @@ import {
   subjectOf,
 } from '../../../releases/core/history.ts';
 import { hasReleaseWorked } from '../../../releases/core/rollback-targets.ts';
-import { currentSpecOf } from '../../applications/core/members.ts';
+import { currentSpecOf, queryMembers, type StateContext } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
@@ -60,28 +60,37 @@ export function isFailureAccepted(state: OrchestratorState, instance: InstanceRe
   return sites.has(clusterOfInstance(state, instance) || state.name);
 }
 
-/** The last release that has worked at this cluster. */
+/**
+ * The last release that has worked at this cluster. For a region it is the newest one below it,
+ * because a replacement for the region must not take any site back.
+ */
 export function goodReleaseOf(state: OrchestratorState, service: ServiceRecord) {
-  const entries = entriesOf(state, subjectOf(service));
+  return queryMembers({ state }, service, findGoodRelease);
+}
+
+function findGoodRelease({ state }: StateContext, members: readonly ServiceRecord[]) {
+  const entries = members[0] ? entriesOf(state, subjectOf(members[0])) : [];
   // A return to a release that has worked gets no verdict of its own.
   const isGood = (one: Revision) =>
     one.outcome === 'worked' ||
-    ((one.cause === 'rollback' || one.cause === 'failure') &&
-      one.outcome === 'open' &&
+    (one.outcome === 'open' &&
+      ['rollback', 'failure'].includes(one.cause) &&
       hasReleaseWorked(entries, one));
-  return revisionsIn(entries).findLast(isGood)?.version || undefined;
+  const own = revisionsIn(entries).findLast(isGood)?.version ?? 0;
+  const instances = members.flatMap(({ key }) => state.instancesOf(key));
+  return instances.reduce((most, one) => Math.max(most, one.goodRelease ?? 0), own) || undefined;
 }
 
-/** A region reports the newest good release below it, whose data its replacement has to suit. */
-export function reportGoodRelease(
+/** A rollback of the site's own replaces the one that its parent has sent. */
+export function reportVerdicts(
   service: ServiceRecord,
-  copies: readonly InstanceRecord[],
   { state }: ViewContext,
 ): Partial<InstanceReport> {
   if (!isForEachPlace(currentSpecOf(service))) return {};
-  const own = goodReleaseOf(state, service) ?? 0;
-  const newest = copies.reduce((most, one) => Math.max(most, one.goodRelease ?? 0), own);
-  return { goodRelease: newest || undefined, rolledBack: service.parentOrders?.rolledBack };
+  return {
+    goodRelease: goodReleaseOf(state, service),
+    rolledBack: service.parentOrders?.rolledBack,
+  };
 }
 
 /**

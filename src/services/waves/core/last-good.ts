@@ -96,6 +96,7 @@ export function noteMigration(state: OrchestratorState, instance: InstanceRecord
   const service = serviceOf(state, instance);
   if (rollback || migratedGeneration === generation || !mayMigrate(service)) return;
   const good = goodGenerationOf(state, instance);
+  if (generation <= good) return;
   const others = siblingsOf(state, service).flatMap(({ specs }) => [...specs.values()]);
   const isNewRelease = (service.sameReleaseSince ?? generation) > good;
   const migrates = [...service.specs].some(

@@ -128,8 +128,9 @@ export function applySiteVerdict(
     return;
   }
   instance.goodRelease = decision.release;
-  const good = findLastGood(state, instance)?.generations.get(instance) ?? 0;
-  if (good >= (instance.migratedGeneration ?? 0)) instance.migratedGeneration = undefined;
+  const { migratedGeneration: migrated } = instance;
+  if (migrated && migrated <= (findLastGood(state, instance)?.generations.get(instance) ?? 0))
+    instance.migratedGeneration = undefined;
   const assignment = state.assignmentOf(instance);
   if (assignment) changes.changedAssignments.add(assignment.id);
   for (const one of instance.stays === 'restoring' ? membersAtSite(state, instance) : []) {
