@@ -254,7 +254,8 @@ export function stageMember(
     if (isRestart) service.restartedAt = service.generation;
     if (manualVersion > before) service.manualGeneration = service.generation;
   } else if (isFirst) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
-  if (isFirst && hasActivation(service, 'held')) service.pendingSwitch = { from: 0 };
+  const isUnstarted = hasActivation(service, 'held') || service.parentOrders?.hasFallback;
+  if (isFirst && isUnstarted) service.pendingSwitch = { from: 0 };
   catchUp(state, service);
   recountReplicas(service);
   announceMember(service, changes);

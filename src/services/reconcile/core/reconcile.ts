@@ -89,6 +89,7 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
+import { recordVerdicts } from '../../waves/core/site-verdicts.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
@@ -122,6 +123,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (decideRelease(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);
+  if (recordVerdicts(plan)) return;
   adoptSameProgram(plan);
   supplyEmptySites(plan);
   makeWayForRepairs(plan);

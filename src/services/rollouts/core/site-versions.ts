@@ -85,7 +85,10 @@ export function ownRollbackOf(
   const from = findHistory(state, subjectOf(service))?.assigned?.version;
   const running = releaseOf(state, service);
   const releases = from && running ? { from, to: running } : undefined;
-  return { version: wanted.version ?? 0, to, releases, reason: reportedReason(reason) };
+  // A parent of protocol 1 sends no releases, and would drop a report with this field.
+  const isRequested = (releases && rejection.cause === 'request') || undefined;
+  const { version = 0 } = wanted;
+  return { version, to, releases, isRequested, reason: reportedReason(reason) };
 }
 
 /**
