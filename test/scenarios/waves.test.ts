@@ -288,14 +288,17 @@ describe.each([
     expect(fleet.running()).toBe(`a:33 ${site}:33 south/c:33`);
   });
 
-  it.each([['b'], ['south/b']])('returns %s to an earlier version at once', async (site) => {
-    const fleet = await WaveFleet.start(['a', site], common);
-    await fleet.release('2', 30, ['db', 'till', 'web']);
-    await closeWindows(fleet, [site], 600);
-    await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 });
-    expect(fleet.running()).toBe(`a:222 ${site}:11`);
-    expect(fleet.application.reason).toContain('pinned');
-  });
+  it.each([['b'], ['root'], ['south/b']])(
+    'returns %s to an earlier version at once',
+    async (site) => {
+      const fleet = await WaveFleet.start(['a', site], common);
+      await fleet.release('2', 30, ['db', 'till', 'web']);
+      await closeWindows(fleet, [site], 600);
+      await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 });
+      expect(fleet.running()).toBe(`a:222 ${site}:11`);
+      expect(fleet.application.reason).toContain('pinned');
+    },
+  );
 });
 
 it('treats sites below a region, region nodes and root nodes individually', async () => {

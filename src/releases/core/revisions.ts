@@ -14,6 +14,7 @@ import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { currentSpecOf, isRemoved } from '../../services/applications/core/members.ts';
 import { currentVersion } from '../../services/rollouts/core/versions.ts';
+import { ownFailureOf } from '../../services/waves/core/own-release.ts';
 import { RolloutTable } from '../../services/waves/core/records.ts';
 import {
   entriesOf,
@@ -58,7 +59,8 @@ export function findHaltOf(state: OrchestratorState, subject: string): string | 
     .flatMap(({ key }) => state.instancesOf(key))
     .find((one) => one.haltReason !== undefined && releaseOfInstance(state, one) === version);
   const { progress } = state.part(RolloutTable).bySubject.get(subject) ?? {};
-  return progress?.halt?.reason ?? halting?.haltReason;
+  const own = servicesOf(state, subject).map((one) => ownFailureOf(state, one));
+  return progress?.halt?.reason ?? halting?.haltReason ?? own.find(Boolean);
 }
 
 /** Adds an entry with the current generations. The entry before it keeps the cause of its halt. */

@@ -26,6 +26,7 @@ import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.t
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { activationIn } from '../../../services/waves/core/orders.ts';
+import { ownGenerationOf } from '../../../services/waves/core/own-release.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
@@ -109,6 +110,8 @@ function isRestoring(
   { generation }: InstanceRecord,
 ): boolean {
   if (isRollback(service, generation)) return true;
+  if (generation < service.generation && generation === ownGenerationOf(state, service))
+    return true;
   const { parentOrders, versions = [] } = service;
   if (!parentOrders?.undone || generation !== service.generation) return false;
   const isUndoneHere = (one: VersionRecord) =>

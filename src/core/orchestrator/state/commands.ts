@@ -150,6 +150,13 @@ export type Decision =
       readonly switching?: SwitchRecord | undefined;
       readonly skips?: number | undefined;
     }
+  /** Records that the current release has worked on the own nodes, or why it has failed there. */
+  | {
+      readonly do: 'judgeOwnNodes';
+      readonly subject: string;
+      readonly revision: number;
+      readonly failure?: string | undefined;
+    }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | {
       readonly do: 'setHalt';

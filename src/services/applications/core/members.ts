@@ -1,4 +1,5 @@
 /** The services of an application at one orchestrator, whether it declares them or its parent. */
+
 import { must } from '../../../core/base/assert.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
@@ -6,9 +7,18 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { ownGenerationFor, ownGenerationOf } from '../../waves/core/own-release.ts';
 
 export function currentSpecOf({ generation, key, specs }: ServiceRecord): ServiceSpec {
   return must(specs.get(generation), `current spec of ${key}`);
+}
+
+/** The spec that the own nodes should run. As at a site, the current one decides the count. */
+export function ownSpecOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec {
+  const [current, generation] = [currentSpecOf(service), ownGenerationOf(state, service)];
+  if (generation === undefined) return current;
+  const spec = service.specs.get(generation) ?? absentSpecOf(current);
+  return isForEachPlace(spec) ? spec : { ...spec, replicas: current.replicas };
 }
 
 /** The other services of the service's application. Empty if it belongs to none. */
@@ -146,7 +156,7 @@ export function isRemoved(service: ServiceRecord): boolean {
 
 /** Whether the instance has another generation than the one that it should run here. */
 export function isOutdatedInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
-  const wanted = state.assignmentOf(instance)?.generation;
+  const wanted = state.assignmentOf(instance)?.generation ?? ownGenerationFor(state, instance);
   return instance.generation !== (wanted ?? state.services.get(instance.service)?.generation);
 }
 

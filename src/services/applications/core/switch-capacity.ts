@@ -6,6 +6,7 @@
  *  - applications/fit-as-a-whole: A member takes over the capacity of others only if the new
  *    versions of all members fit on the node together.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { release } from '../../../core/capacity/reserve.ts';
 import {
@@ -18,6 +19,7 @@ import {
   ZERO,
 } from '../../../core/capacity/vectors.ts';
 import type { ResourceVector, Summary } from '../../../core/model/messages/summary.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -27,7 +29,7 @@ import { predecessorOf } from '../../../core/quotas/namespace-use.ts';
 import { occupantsOf, reservedBy } from '../../preemption/core/occupants.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
-import { currentSpecOf, isOutdatedInstance, isRemoved, siblingInstancesOn } from './members.ts';
+import { isOutdatedInstance, ownSpecOf, siblingInstancesOn } from './members.ts';
 
 /**
  * The candidate as `successor` will find it, once `old` and the outdated members of its application
@@ -100,9 +102,9 @@ function reservedAfterSwitch(
   };
   return state
     .servicesOfApplication(application)
-    .filter((member) => !isRemoved(member))
+    .filter((member) => !isAbsent(ownSpecOf(state, member)))
     .flatMap((member) => {
-      const need = needOnNode(currentSpecOf(member));
+      const need = needOnNode(ownSpecOf(state, member));
       return state.instancesOf(member.key).flatMap((one) => (willRunHere(one) ? need : []));
     })
     .reduce(add, reservedBy(foreign, summary));

@@ -14,6 +14,7 @@
  */
 
 import { isMigration } from '../../../core/model/spec/lifecycle.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -29,7 +30,7 @@ import {
   currentSpecOf,
   isColocated,
   isOutdatedInstance,
-  isRemoved,
+  ownSpecOf,
   siblingsOf,
   someSibling,
   someSiblingOn,
@@ -53,7 +54,7 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
   const { state } = context;
   if (stopOf(service)) return false;
   const own = localInstancesOf(state, service);
-  const spec = currentSpecOf(service);
+  const spec = ownSpecOf(state, service);
   // Members that share a node wait for it together, or a cordon would let only some of them change.
   const isDue = (one: InstanceRecord) =>
     one.child !== null &&
@@ -107,7 +108,7 @@ function hasYetToStage(context: ReconcileContext, service: ServiceRecord): boole
     one.child !== null &&
     !isOutdatedInstance(state, one) &&
     (!one.isStaging || observations.reportOf(one)?.isStaged === true);
-  if (isRemoved(service) || !isChanging(context, service)) return false;
+  if (isAbsent(ownSpecOf(state, service)) || !isChanging(context, service)) return false;
   return !localInstancesOf(state, service).some(isReady);
 }
 
@@ -132,7 +133,7 @@ function isAboutToStop({ state }: ReconcileContext, instance: InstanceRecord): b
   const successor = state.successorOf(instance.id);
   const service = state.services.get(instance.service);
   if (instance.leaving !== null || !service) return false;
-  if (isRemoved(service)) return true;
+  if (isAbsent(ownSpecOf(state, service))) return true;
   return !stopOf(service) && successor?.isStaging === true && !successor.startsBeside;
 }
 
@@ -149,7 +150,7 @@ export function findOutdatedSibling({ context, service }: ServicePlan): Instance
  * until the site confirms the version, because the site needs its assignment for a rollback.
  */
 export function stopRemovedMember(plan: ServicePlan): void {
-  const { context, decisions, generation, group, service } = plan;
+  const { context, decisions, generation, service } = plan;
   const hasWorked = currentVersion(service)?.outcome === 'worked';
   let areStaged: boolean | undefined;
   for (const instance of plan.kept) {
@@ -166,7 +167,8 @@ export function stopRemovedMember(plan: ServicePlan): void {
       if (areStaged && !awaitsLocks(plan, [instance])) plan.stop(instance, 'updating');
     }
   }
-  if (hasWorked && service.owner === 'user' && group.instances.length === 0)
+  const isUnused = context.state.instancesOf(service.key).length === 0;
+  if (hasWorked && service.owner === 'user' && !plan.isOwn && isUnused)
     decisions.push({ do: 'deleteRemoved', service: service.key, generation });
 }
 
@@ -181,6 +183,7 @@ export function hasSwitched(plan: ServicePlan, successor: InstanceRecord): boole
     return plan.isReady(successor);
   return (
     plan.hasSiblings &&
+    !plan.isOwn &&
     isLocalPlace(context.state, successor.child) &&
     versionOf(service, successor.generation)?.outcome === 'open' &&
     currentVersion(service)?.outcome === 'open' &&
@@ -193,6 +196,7 @@ function isTakingOver(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { child, generation, replaces, startsBeside } = instance;
   return (
     !startsBeside &&
+    !plan.isOwn &&
     !plan.find(replaces ?? '') &&
     isLocalPlace(plan.context.state, child) &&
     versionOf(plan.service, generation)?.outcome !== 'failed'

@@ -49,6 +49,8 @@ import {
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
 import { setDeselected } from '../../waves/core/deselected-sites.ts';
+import { ownGenerationOf } from '../../waves/core/own-release.ts';
+import { applyOwnVerdict } from '../../waves/core/own-verdicts.ts';
 import { giveUpMove } from './give-up-move.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
@@ -80,6 +82,9 @@ export function applyDecision(
       return;
     case 'setDeselected':
       setDeselected(state, decision, changes);
+      return;
+    case 'judgeOwnNodes':
+      applyOwnVerdict(state, decision, changes);
       return;
     case 'addOpenPorts':
       addOpenPorts(state, decision, changes);
@@ -255,7 +260,11 @@ function noteStart(state: OrchestratorState, instance: InstanceRecord): void {
   if (instance.isStaging || instance.child === null) return;
   const service = state.services.get(instance.service);
   const isOnNode = state.children.get(instance.child)?.record.kind === 'node';
-  if (isOnNode && service?.generation === instance.generation) {
+  if (
+    isOnNode &&
+    service &&
+    (ownGenerationOf(state, service) ?? service.generation) === instance.generation
+  ) {
     service.isArriving = undefined;
     beginSwitch(state, service);
   }

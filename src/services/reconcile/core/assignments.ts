@@ -13,7 +13,6 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { StateContext } from '../../applications/core/members.ts';
 
 /** The assignments that the parent has not removed. Empty for a service that was declared here. */
 export function activeAssignments({ assignments }: ServiceRecord): AssignmentRecord[] {
@@ -74,34 +73,10 @@ export function placementHintsOf(
   };
 }
 
-/** Groups a service's instances by the generation that they should run. */
-export function groupsOf(service: ServiceRecord, state: OrchestratorState): InstanceGroup[] {
-  if (service.owner === 'user') {
-    const { generation, key, replicas } = service;
-    return [{ generation, replicas, instances: state.instancesOf(key) }];
-  }
-  const active = activeAssignments(service);
-  const generations = new Set(active.map((one) => wantedGeneration(service, one)));
-  return [...generations].map((generation) => {
-    const assignments = active.filter((one) => wantedGeneration(service, one) === generation);
-    const replicas = assignments.reduce((sum, one) => sum + wantedCopies(service, one), 0);
-    const instances = assignments.flatMap(({ id }) => state.instancesOfAssignment(id));
-    return { generation, replicas, instances, assignments };
-  });
-}
-
-/** The group with the service's current version, if any assignment wants that version. */
-export function currentGroupsOf({ state }: StateContext, service: ServiceRecord): InstanceGroup[] {
-  return groupsOf(service, state).filter(({ generation }) => generation === service.generation);
-}
-
-export function hasCurrentGroup(context: StateContext, service: ServiceRecord): boolean {
-  return currentGroupsOf(context, service).length > 0;
-}
-
 /**
  * The instances of a service that should run the same generation. That is all of them, except in a
- * cluster whose parent has released a version to only some of its assignments.
+ * cluster whose parent has released a version to only some of its assignments, and while the own
+ * nodes do not follow the rollout of a service that was declared here.
  */
 export interface InstanceGroup {
   readonly generation: number;
@@ -109,6 +84,8 @@ export interface InstanceGroup {
   readonly replicas: number;
   /** Including the instances that are stopping. */
   readonly instances: readonly InstanceRecord[];
+  /** Set if the own nodes are a group apart from the sites. */
+  readonly places?: 'own' | 'sites';
   /** For a service of the parent: the assignments that the instances run. */
   readonly assignments?: readonly AssignmentRecord[];
 }

@@ -157,13 +157,14 @@ export function matchPlaces(plan: ServicePlan): void {
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
     if (need !== 'open' || missingAt(place) <= 0 || awaitsRelease(plan, place)) continue;
-    if (isOmittedAt(plan.context.state, plan.service, place)) continue;
+    if (!plan.covers(place) || isOmittedAt(plan.context.state, plan.service, place)) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
     const isNew = lost === null && !isCounted(plan.context.state, plan.service, place);
     if (isNew && free === 0) waiting.push(place);
     else plan.createMissing(lost, { place });
     if (isNew && free > 0) free -= 1;
   }
+  if (plan.isOwn) return;
   plan.context.waitForQuota(waiting);
   adjustAllowedCopies(plan, free);
 }

@@ -91,8 +91,10 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
+import { judgeOwnNodes } from '../../waves/core/own-verdicts.ts';
 import { judgeSoak } from '../../waves/core/soak-failures.ts';
-import { groupsOf, selfOrganisingRules } from './assignments.ts';
+import { selfOrganisingRules } from './assignments.ts';
+import { groupsOf } from './groups.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 import { ServicePlan } from './service-plan.ts';
@@ -105,10 +107,10 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   forgetStopped(all);
   stopRemoved(all);
   if (service.deleting || needsPreviousVersion(context.state, service)) return decisions;
-  if (service.owner === 'user') reconcileGroup(all);
+  const groups = groupsOf(service, context.state);
+  if (service.owner === 'user' && groups.length === 1) reconcileGroup(all);
   else
-    for (const group of groupsOf(service, context.state))
-      reconcileGroup(new ServicePlan(service, context, group, decisions));
+    for (const group of groups) reconcileGroup(new ServicePlan(service, context, group, decisions));
   settleLocks(all);
   return decisions;
 }
@@ -124,7 +126,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (decideSwitch(plan)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
-  if (judgeVersion(plan) || judgeSoak(plan)) return;
+  if (judgeOwnNodes(plan) || judgeVersion(plan) || judgeSoak(plan)) return;
   if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);

@@ -20,6 +20,7 @@ import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
+import { ownFailureOf, ownGenerationFor } from '../../waves/core/own-release.ts';
 import { DESELECTED, explainWaves } from '../../waves/core/reasons.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { wantedGeneration } from './assignments.ts';
@@ -182,10 +183,11 @@ function phaseOfActive(
   if (silence !== '') return { phase: 'UPDATING', reason: silence };
   const skipped = findSkipped(facts);
   const view = phaseOfUpdate(facts, skipped !== undefined) ?? phaseWithoutUpdate(facts, instances);
+  const own = ownFailureOf(context.state, service) ?? '';
   // A site keeps its rollback when only the values of other sites change.
-  const rollbacks = view.phase === 'RUNNING' ? explainRollbacks(service, kept, context) : '';
+  const rollbacks = view.phase === 'RUNNING' ? explainRollbacks(service, kept, context) || own : '';
   if (rollbacks === '') return { ...view, skipped };
-  const { length: count } = kept.filter((one) => reportedRollback(context, one));
+  const count = kept.filter((one) => reportedRollback(context, one)).length + Number(own !== '');
   return { phase: 'DEGRADED', reason: rollbacks, skipped: { count, reasons: [rollbacks] } };
 }
 
@@ -215,7 +217,10 @@ function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {
 
 function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts): boolean {
   const wanted = wantedGeneration(service, context.state.assignmentOf(instance));
-  const generation = instance.stays === 'pinned' ? instance.generation : wanted;
+  const generation =
+    instance.stays === 'pinned'
+      ? instance.generation
+      : (ownGenerationFor(context.state, instance) ?? wanted);
   return instance.generation !== generation || isUpdatingCopies(instance, context.observations);
 }
 
@@ -288,7 +293,11 @@ function reasonOfUpdate(facts: PhaseFacts, obstacle: InstanceProblem | undefined
   const { context, kept } = facts;
   const places = kept.filter(({ id }) => context.state.successorOf(id) === null);
   const missing = places.filter(
-    (one) => one.stays === 'pinned' || isOutdated(one, facts) || !context.observations.isReady(one),
+    (one) =>
+      one.stays === 'pinned' ||
+      ownGenerationFor(context.state, one) !== undefined ||
+      isOutdated(one, facts) ||
+      !context.observations.isReady(one),
   );
   const deferred = missing.find((one) => isSkipped(one, facts));
   const cause = obstacle
@@ -373,7 +382,7 @@ function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
 
 export function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
   const place = instance.child ?? instance.place ?? '';
-  if (instance.stays === 'pinned') return `${place || context.state.name} is pinned`;
+  if (instance.stays === 'pinned') return `${place} is pinned`;
   if (instance.stays === 'deselected') return `${place} is ${DESELECTED}`;
   const lack = explainSkippedSite(context.state, instance);
   if (lack !== null) return `${place || context.state.name} ${lack}`;

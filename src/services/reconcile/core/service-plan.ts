@@ -6,13 +6,8 @@
 import { must } from '../../../core/base/assert.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
-import {
-  choosesAddresses,
-  competesForAddresses,
-} from '../../../core/model/spec/container-networks.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
@@ -26,27 +21,23 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { isStateful } from '../../../data/core/volumes.ts';
-import { siblingsOf, someSibling } from '../../applications/core/members.ts';
+import { ownSpecOf, siblingsOf, someSibling } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import { awaitsSwitch, servingGenerationOf } from '../../maintenance/core/switches.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
+import { needsOldAddresses } from '../../rollouts/core/fixed-addresses.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
-import { positionOfInstance } from '../../self-organising/core/destinations.ts';
+import { additionOfSuccessor } from '../../self-organising/core/destinations.ts';
 import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { keptOwnGeneration } from '../../waves/core/orders.ts';
-import {
-  currentGroupsOf,
-  hasCurrentGroup,
-  type InstanceGroup,
-  placementHintsOf,
-  wantedCopies,
-} from './assignments.ts';
+import { type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
+import { currentGroupsOf, groupsOf, hasCurrentGroup } from './groups.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 
@@ -126,7 +117,9 @@ export class ServicePlan {
     this.decisions = decisions;
     this.whole = whole ?? this;
     this.assignment = whole && group.assignments?.[0];
-    this.spec = must(service.specs.get(group.generation), 'present spec');
+    this.spec = this.isOwn
+      ? ownSpecOf(context.state, service)
+      : must(service.specs.get(group.generation), 'present spec');
     this.awaitsSwitch =
       whole?.awaitsSwitch ??
       (group.generation === service.generation && awaitsSwitch(context.state, service));
@@ -173,12 +166,23 @@ export class ServicePlan {
     return someSibling(this.context, this.service, hasCurrentGroup);
   }
 
-  /** A new plan for the current version of a member, unless no assignment wants that version. */
+  /** A new plan for a member's counterpart of this group, or else for its current version. */
   plansOf(member: ServiceRecord): ServicePlan[] {
     const { context, decisions } = this;
-    return currentGroupsOf(context, member).map(
+    const own = this.isOwn && groupsOf(member, context.state).find((one) => one.places === 'own');
+    return (own ? [own] : currentGroupsOf(context, member)).map(
       (group) => new ServicePlan(member, context, group, decisions),
     );
+  }
+
+  /** Whether this is the separate plan of the own nodes, which no rollout directs or judges. */
+  get isOwn(): boolean {
+    return this.group.places === 'own';
+  }
+
+  /** Whether the place belongs to this plan's group. */
+  covers(place: string | undefined): boolean {
+    return !this.group.places || this.isOwn === isLocalPlace(this.context.state, place);
   }
 
   /** The generation that the instances should run. */
@@ -242,23 +246,15 @@ export class ServicePlan {
     // A canary starts beside the old instances, unless it needs their data.
     const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
     if (isOrdered || strategy === 'recreate' || this.isStateful) return true;
-    return this.#needsOldAddresses || isAwaitedRun(this);
-  }
-
-  /** Whether an old instance holds a fixed address or a subnet that its successor needs. */
-  get #needsOldAddresses(): boolean {
-    const wanted = plainSpecsOf(this.spec).filter(choosesAddresses);
-    if (wanted.length === 0) return false;
-    const specs = new Set(this.group.instances.map((one) => this.context.state.specOf(one)));
-    const held = [...specs].flatMap(plainSpecsOf);
-    return held.some((old) => wanted.some((spec) => competesForAddresses(spec, old)));
+    return needsOldAddresses(this) || isAwaitedRun(this);
   }
 
   /** Whether a canary update is waiting to be promoted by the user. */
   get isCanaryWaiting(): boolean {
     const { generation, owner, promoted } = this.service;
     // A cluster needs no promotion, because its parent chooses the canary.
-    return owner === 'user' && this.spec.update.strategy === 'canary' && promoted !== generation;
+    if (owner === 'parent' || this.isOwn) return false;
+    return this.spec.update.strategy === 'canary' && promoted !== generation;
   }
 
   isReady(instance: InstanceRecord): boolean {
@@ -384,7 +380,9 @@ export class ServicePlan {
     {
       target = null,
       avoid = null,
-      addition = this.#additionFor(replaces),
+      addition = replaces && this.spec.selfOrganising
+        ? additionOfSuccessor(replaces, this.context.observations)
+        : undefined,
       place = replaces ? this.placeOf(replaces) : undefined,
       generation = this.generationFor(replaces, place),
       isLive,
@@ -517,17 +515,6 @@ export class ServicePlan {
       displaces,
       seen,
     });
-  }
-
-  /**
-   * Returns the placement hint for a successor in a self-organising service, which keeps it near
-   * the users of the instance that it replaces.
-   */
-  #additionFor(replaces: InstanceRecord | null): Addition | undefined {
-    if (!replaces || !this.spec.selfOrganising) return undefined;
-    const near = positionOfInstance(replaces, this.context.observations);
-    const { addition = { cause: 'demand', withinKm: null } } = replaces;
-    return near ? { ...addition, near, withinKm: null } : replaces.addition;
   }
 
   #nextInstance(replaces: InstanceRecord | null): { readonly id: string; readonly number: number } {

@@ -36,6 +36,7 @@ import {
   isWithheld,
 } from '../../waves/core/held-sites.ts';
 import { isInWaves } from '../../waves/core/orders.ts';
+import { ownHaltOf } from '../../waves/core/own-release.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { describeRollback } from './describe-rollback.ts';
 import {
@@ -52,7 +53,7 @@ import { currentVersion, isFallback, isOnTrial, versionOf } from './versions.ts'
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
   const { decisions, generation, kept, service } = plan;
-  if (generation !== service.generation) return;
+  if (generation !== service.generation || plan.isOwn) return;
   const isPending = (one: InstanceRecord) =>
     (one.generation !== generation && !one.stays) ||
     isHeldAtSite(plan, one) ||
@@ -128,7 +129,9 @@ export function withoutHalted(
   all: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
   const { context, generation, service, spec } = plan;
+  if (plan.isOwn) return all;
   if (isInWaves(context.state, service)) return all; // they are sent a held version
+  if (ownHaltOf(context.state, service)) return [];
   const outdated = all.filter((one) => !isWithheld(plan, one));
   const kept = plan.kept.filter((one) => mayHalt(context.state, one));
   const isUnchanged = (one: InstanceRecord) =>
@@ -164,7 +167,8 @@ export function storedHaltOf(
   if (isInWaves(state, service)) return rolloutOf(state, service)?.progress.halt?.reason ?? '';
   const isHalting = ({ generation, haltReason, leaving }: InstanceRecord) =>
     haltReason !== undefined && leaving === null && generation === service.generation;
-  return instances.find((one) => isHalting(one) && mayHalt(state, one))?.haltReason ?? '';
+  const halting = instances.find((one) => isHalting(one) && mayHalt(state, one));
+  return ownHaltOf(state, service) ?? halting?.haltReason ?? '';
 }
 
 /** Why the current version cannot reach all instances without an operator. Empty if it can. */
@@ -178,7 +182,8 @@ export function explainHalt(
   if (own && currentVersion(service)?.cause === 'failure') return describeRollback(own);
   if (isInWaves(context.state, service)) return storedHaltOf(context.state, service, all);
   const instances = all.filter((one) => mayHalt(context.state, one));
-  if (isOnTrial(service) && !haltsOnFailure(context, service)) return ''; // it rolls back instead
+  if (isOnTrial(service) && !haltsOnFailure(context, service))
+    return ownHaltOf(context.state, service) ?? ''; // it rolls back instead
   const spec = specs.get(generation);
   const lacksProgram = (one: InstanceRecord) =>
     one.generation !== generation && !!spec && !differsOnlyInRows(context.state.specOf(one), spec);

@@ -144,7 +144,8 @@ function findSilent(plan: ServicePlan): readonly InstanceRecord[] {
 function switchesOf(plan: ServicePlan): ReadonlyMap<InstanceRecord, SwitchRecord> {
   const { context, generation, kept, service } = plan;
   const switches = new Map<InstanceRecord, SwitchRecord>();
-  if (generation !== service.generation || !isGuarded(context.state, service)) return switches;
+  if (generation !== service.generation || plan.isOwn || !isGuarded(context.state, service))
+    return switches;
   let release: number | undefined;
   for (const instance of kept) {
     const { child, switching } = instance;

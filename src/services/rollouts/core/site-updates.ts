@@ -25,7 +25,7 @@ export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord)
 export function isPlaceless(plan: ServicePlan): boolean {
   const { context, kept, service, spec } = plan;
   // A placement that selects no node at one site may well select nodes at the others.
-  if (service.owner === 'parent' || isAbsent(spec)) return false;
+  if (service.owner === 'parent' || plan.isOwn || isAbsent(spec)) return false;
   if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
   const isMoved = (one: InstanceRecord) =>
     !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);

@@ -156,7 +156,10 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
   if (!isUpdate || isHeldMove || old.lost) return false;
   // An automatic rollback has no deadline, so `start-first` would keep the failed version forever.
   const isOrdered = state.specOf(successor).update.order !== undefined;
-  if (isOrdered && !isFallback(versionOf(plan.service, successor.generation))) return false;
+  const isReturn =
+    isFallback(versionOf(plan.service, successor.generation)) ||
+    successor.generation < old.generation;
+  if (isOrdered && !isReturn) return false;
   // Wait if another instance is already stopping and will free enough room, because the update then
   // needs no downtime.
   return !state.instancesOf(plan.service.key).some(

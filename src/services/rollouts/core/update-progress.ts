@@ -38,6 +38,7 @@ import {
   isSentToAll,
 } from '../../waves/core/held-sites.ts';
 import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
+import { ownGenerationFor, ownHaltOf } from '../../waves/core/own-release.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
@@ -63,7 +64,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
   if (generation !== service.generation || currentVersion(service)?.outcome !== 'open')
     return false;
   const { key } = service;
-  if (completeTrial(plan)) return false;
+  if (plan.isOwn || completeTrial(plan)) return false;
   const to = returnTarget(plan);
   if (to === undefined || haltsOnFailure(plan.context, service)) return false;
   const caused = explainFailedWaves(plan) ?? explainCausedFaults(plan);
@@ -172,6 +173,7 @@ function hasWorkedEverywhere(plan: ServicePlan): boolean {
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
     !kept.some(hasFailed) &&
     !hasSilentSite(plan) &&
+    !ownHaltOf(context.state, plan.service) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
   );
 }
@@ -246,9 +248,9 @@ function returnTarget(plan: ServicePlan): number | undefined {
 
 /** Whether the service's next step may depend on the time, or on its application. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isPending = ({ displaces, generation, isStaging, stays }: InstanceRecord) =>
-    (generation !== service.generation && !stays) ||
-    ((isStaging || displaces) && service.application !== undefined);
+  const isPending = (one: InstanceRecord) =>
+    (one.generation !== (ownGenerationFor(state, one) ?? service.generation) && !one.stays) ||
+    ((one.isStaging || one.displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||
     service.rejected?.isPostponed === true ||

@@ -2,6 +2,7 @@
  * Where users of a service can be sent: its ready instances, and for an instance of a cluster the
  * cells of the cluster's grid.
  */
+
 import { gridOf } from '../../../core/capacity/grid.ts';
 import type { Endpoint, InstanceReport } from '../../../core/model/messages/messages.ts';
 import type {
@@ -12,7 +13,7 @@ import type {
 } from '../../../core/model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
-import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { Addition, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { centreOf } from '../../../core/placement/policy-query.ts';
 
@@ -145,4 +146,14 @@ export function gridOfInstance(
   const { address, port } = endpoint;
   const isOverloaded = usage.overload !== undefined;
   return gridOf({ position, address, port, use: usage.resources, isOverloaded });
+}
+
+/** The placement hint that keeps a successor near the users of the instance that it replaces. */
+export function additionOfSuccessor(
+  replaces: InstanceRecord,
+  observations: Observations,
+): Addition | undefined {
+  const near = positionOfInstance(replaces, observations);
+  const { addition = { cause: 'demand', withinKm: null } } = replaces;
+  return near ? { ...addition, near, withinKm: null } : replaces.addition;
 }

@@ -8,6 +8,7 @@
  *  - locks/closed-only-while-due: Each round has to ask for a closed lock again, so the lock
  *    reopens whatever has interrupted the update.
  */
+
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isRebooting } from '../../../core/model/conditions.ts';
 import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
@@ -22,6 +23,7 @@ import { queryMembers, type StateContext, siblingsOf } from '../../applications/
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
+import { ownFailureOf, ownGenerationFor } from '../../waves/core/own-release.ts';
 import { canLock, isOnNode } from './closings.ts';
 
 type LockContext = Pick<ReconcileContext, 'nowMs' | 'observations' | 'state'>;
@@ -81,7 +83,8 @@ export function findLockHold(
   const lockOf = (one: InstanceRecord) => context.observations.reportOf(one)?.lock;
   const holder = awaited.find((one) => lockOf(one)?.state === 'held') ?? awaited[0];
   const isChanging = (one: InstanceRecord) =>
-    one.isStaging || one.generation !== service.generation;
+    one.isStaging ||
+    one.generation !== (ownGenerationFor(context.state, one) ?? service.generation);
   // A reboot closes locks too.
   if (!holder || !context.state.instancesOf(service.key).some(isChanging)) return undefined;
   const { reason, state, untilMs } = lockOf(holder) ?? {};
@@ -135,9 +138,11 @@ function closingOf({ lockClosings }: InstanceRecord, { key }: ServiceRecord) {
 }
 
 function causeOf(state: OrchestratorState, service: ServiceRecord): CloseLock {
-  const isLeft = ({ generation }: InstanceRecord) => generation !== service.generation;
+  const isLeft = (one: InstanceRecord) =>
+    one.generation !== (ownGenerationFor(state, one) ?? service.generation);
   const isRollback =
-    isFallback(currentVersion(service)) && state.instancesOf(service.key).some(isLeft);
+    (isFallback(currentVersion(service)) || ownFailureOf(state, service)) &&
+    state.instancesOf(service.key).some(isLeft);
   return isRollback ? 'rollback' : 'update';
 }
 

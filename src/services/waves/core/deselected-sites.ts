@@ -30,7 +30,7 @@ function findPlaces(plan: ServicePlan, spec: ServiceSpec): Places {
 export function isDeselected(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, service, spec } = plan;
   const { state } = context;
-  if (instance.child === null || instance.stays === 'pinned') return false;
+  if (instance.child === null || instance.stays === 'pinned' || plan.isOwn) return false;
   if (ordersOf(state, service).waves !== 'running' || !isForEachPlace(spec)) return false;
   const isOwn = clusterOfInstance(state, instance) === '';
   // A site applies a new placement to its own nodes when it switches.

@@ -9,6 +9,7 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -20,6 +21,7 @@ import { isOfParent } from '../../applications/core/site-history.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, differsOnlyInRows } from '../../values/core/child-specs.ts';
 import { clusterOfInstance } from './orders.ts';
+import { nextOwnFallback } from './own-verdicts.ts';
 import type { RolloutMember, RolloutRecord, RolloutTarget } from './records.ts';
 import {
   RolloutTable,
@@ -76,15 +78,17 @@ function deriveRollout(
     return members.length < before.members.length ? { ...amended, members } : amended;
   }
   const cause = before ? findRolloutCause(state, before, changed) : 'creation';
+  const earlierSpecOf = (one: ServiceRecord) =>
+    one.specs.get(memberIn(before, one)?.generation ?? 0);
+  const isOwnChanged = changed.some((one) => restartsSite(one, earlierSpecOf(one), OWN_NODES));
   if (before && cause === 'values' && isUnfinished(before, services)) {
     const members = services.map((one) => ({
       ...(memberIn(before, one) ?? { key: one.key, previous: 0 }),
       generation: one.generation,
     }));
-    const isRestarting = changed.some((one) =>
-      restartsAnySite(state, one, one.specs.get(memberIn(before, one)?.generation ?? 0)),
-    );
-    return { ...(isRestarting ? withNewValues(before) : before), members };
+    const isRestarting = changed.some((one) => restartsAnySite(state, one, earlierSpecOf(one)));
+    const continued = { ...(isRestarting ? withNewValues(before) : before), members };
+    return isOwnChanged ? withoutOwnFailure(continued) : continued;
   }
   const members = services.map((service): RolloutMember => {
     const { generation, key } = service;
@@ -94,6 +98,7 @@ function deriveRollout(
     const undone = cause === 'values' ? memberIn(before, service)?.undone : undefined;
     return { key, generation, previous: findWorkingGeneration(before, service), undone };
   });
+  const { failure } = before?.ownVerdict ?? {};
   return {
     ...target,
     revision: before?.revision ?? 0,
@@ -104,6 +109,10 @@ function deriveRollout(
     progress: { released: [], passed: 0 },
     pins: before?.pins ?? [],
     accepted: [],
+    ownFallback:
+      before && cause !== 'rollback' ? nextOwnFallback(state, before, members) : undefined,
+    ownVerdict:
+      failure && cause === 'values' && !isOwnChanged ? { failure, isEarlier: true } : undefined,
   };
 }
 
@@ -120,8 +129,15 @@ export function followAmendedValues(
 ): void {
   const rollout = rolloutOf(state, service);
   if (!rollout || currentVersion(service)?.outcome !== 'open') return;
+  const retried = restartsSite(service, earlier, OWN_NODES) ? withoutOwnFailure(rollout) : rollout;
   if ((rollout.policy || rollout.isUrgent) && restartsAnySite(state, service, earlier))
-    storeRollout(state, withNewValues(rollout), changes);
+    storeRollout(state, withNewValues(retried), changes);
+  else if (retried !== rollout) storeRollout(state, retried, changes);
+}
+
+/** Like a site, the own nodes try a release again once their values have been corrected. */
+function withoutOwnFailure(rollout: RolloutRecord): RolloutRecord {
+  return rollout.ownVerdict?.failure ? { ...rollout, ownVerdict: undefined } : rollout;
 }
 
 /** New values inherit neither `--now`, nor the waves that earlier values may have passed empty. */
@@ -137,9 +153,13 @@ function withNewValues(rollout: RolloutRecord): RolloutRecord {
 }
 
 function restartsAnySite(state: OrchestratorState, service: ServiceRecord, earlier?: ServiceSpec) {
-  const isRestarted = (path: string) =>
-    !earlier || changeAtChild(earlier, currentSpecOf(service), path) === 'instances';
-  return state.instancesOf(service.key).some((one) => isRestarted(clusterOfInstance(state, one)));
+  return state
+    .instancesOf(service.key)
+    .some((one) => restartsSite(service, earlier, clusterOfInstance(state, one)));
+}
+
+function restartsSite(service: ServiceRecord, earlier: ServiceSpec | undefined, path: string) {
+  return !earlier || changeAtChild(earlier, currentSpecOf(service), path) === 'instances';
 }
 
 /** Whether the rollout can still hold sites on their previous version. */

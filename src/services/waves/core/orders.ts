@@ -15,6 +15,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { lastWorking } from '../../rollouts/core/versions.ts';
 import { pathOfChild } from '../../values/core/child-specs.ts';
+import { ownGenerationOf } from './own-release.ts';
 import type { RolloutRecord } from './records.ts';
 import { rolloutOf, wavePolicyOf } from './records.ts';
 
@@ -153,15 +154,15 @@ export function isInWaves(state: OrchestratorState, service: ServiceRecord): boo
 }
 
 /**
- * The generation that the declaring orchestrator's own nodes must keep running. Null if they must
- * not run the service, and undefined if they follow its current version.
+ * The generation for a new instance on the declaring orchestrator's own nodes, while the current
+ * one has not been released to them. Null if they must not run the service.
  */
 export function keptOwnGeneration(state: OrchestratorState, service: ServiceRecord) {
   if (service.owner === 'parent' || activationIn(ordersOf(state, service)) !== 'held')
     return undefined;
-  const pin = pinOfChild(state, service, OWN_NODES);
-  const generation = pin ? pin.version : previousGenerationOf(state, service);
-  const spec = service.specs.get(generation ?? 0);
+  if (ownGenerationOf(state, service) !== undefined) return undefined;
+  const generation = previousGenerationOf(state, service);
+  const spec = service.specs.get(generation);
   return spec && !isAbsent(spec) ? generation : null;
 }
 

@@ -11,6 +11,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { entriesOf } from '../../../releases/core/history.ts';
 import type { ServiceReturn } from '../../../releases/core/rollbacks.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
+import { ownInstancesOf } from '../../maintenance/core/switches.ts';
 import { refuseReturn } from '../../reconcile/core/requests.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
@@ -58,10 +59,18 @@ export function createPin(
       .filter((one) => clusterOfInstance(state, one) === splitSitePath(path)[0]);
     const problem = spec && own.length > 0 && problemAtChild(spec, path);
     if (problem) return refuse('conflict', `${site} ${problem} for version ${version}`);
-    if (path === OWN_NODES && own.some((one) => one.generation !== generation))
-      return refuse('conflict', `the nodes of ${site} can only be pinned to the version they run`);
   }
   return ok({ site, version, members });
+}
+
+/** Gives the programs that the pin starts on the own nodes today's values, as `moveTo` does. */
+export function refreshOwnSpecs(state: OrchestratorState, { members, site }: SitePin): void {
+  for (const { generation, key } of site === state.name ? members : []) {
+    const service = must(state.services.get(key), key);
+    const spec = withCurrentValues(state, service, generation, OWN_NODES);
+    const isRunning = ownInstancesOf(state, service).some((one) => one.generation === generation);
+    if (spec && !isRunning) service.specs.set(generation, spec);
+  }
 }
 
 /** Undefined unless the specs of all services of that version are still stored. */

@@ -46,6 +46,12 @@ export interface RolloutProgress {
   readonly isComplete?: true | undefined;
 }
 
+interface OwnVerdict {
+  readonly failure?: string | undefined;
+  /** The failure is from before this change of other sites' values, and does not halt it. */
+  readonly isEarlier?: true;
+}
+
 export const NO_SOAK = { soak: undefined, suspendedSoakMs: undefined };
 
 /** A change creates a new object. */
@@ -60,6 +66,10 @@ export interface RolloutRecord extends RolloutTarget {
   readonly pins: readonly SitePin[];
   /** The failed sites despite which an operator has resumed the rollout. */
   readonly accepted: readonly string[];
+  /** Set once the members have worked or failed on the own nodes (own-verdicts.ts). */
+  readonly ownVerdict?: OwnVerdict | undefined;
+  /** What has last worked on the own nodes, if that is not the members' `previous`. */
+  readonly ownFallback?: SitePin['members'] | undefined;
   /** An operator has approved the next wave. */
   readonly isApproved?: true | undefined;
   readonly isPaused?: true | undefined;
@@ -127,8 +137,12 @@ export function wavePolicyOf({ cause, policy }: RolloutRecord): RolloutPolicy | 
 
 /** The generations whose specs a held or a pinned site may still need. */
 export function retainedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
-  const own = rolloutOf(state, service)?.members.filter(({ key }) => key === service.key) ?? [];
-  return [...pinnedGenerations(state, service), ...own.map(({ previous }) => previous)];
+  const { members = [], ownFallback = [] } = rolloutOf(state, service) ?? {};
+  return [
+    ...pinnedGenerations(state, service),
+    ...members.flatMap(({ key, previous }) => (key === service.key ? previous : [])),
+    ...ownFallback.flatMap(({ generation, key }) => (key === service.key ? generation : [])),
+  ];
 }
 
 export function pinnedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {

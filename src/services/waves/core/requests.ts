@@ -28,7 +28,7 @@ import { skipSilent } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial, lastWorking, specOf } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
-import { createPin, findPinRollbacks, refusePinnedSpecs } from './pins.ts';
+import { createPin, findPinRollbacks, refreshOwnSpecs, refusePinnedSpecs } from './pins.ts';
 import type { RolloutRecord, RolloutTarget } from './records.ts';
 import {
   NO_SOAK,
@@ -93,9 +93,11 @@ export const ROLLOUT_REQUESTS = {
       if (!pin.ok) return pin;
       const { site, version } = request;
       const isKnown = rollout.pins.some((one) => one.site === site && one.version === version);
+      if (!isKnown) refreshOwnSpecs(state, pin.value);
       const others = rollout.pins.filter((one) => one.site !== site);
       const pins = isKnown ? rollout.pins : [...others, pin.value];
-      return amend(steering, { pins }, `${site} is pinned to version ${version}`);
+      const fields = site === state.name && !isKnown ? { pins, ownVerdict: undefined } : { pins };
+      return amend(steering, fields, `${site} is pinned to version ${version}`);
     }),
   },
   unpinSite: {
@@ -179,6 +181,7 @@ function resume(steering: Steering): RequestResult {
     .flatMap(({ key }) => state.instancesOf(key))
     .filter(({ haltReason }) => haltReason !== undefined)
     .map((one) => clusterOfInstance(state, one) || state.name);
+  if (rollout.ownVerdict?.failure && !wavePolicyOf(rollout)) halting.push(state.name);
   const failed = [...new Set([...(rollout.progress.halt?.sites ?? []), ...halting])];
   const accepted = [...new Set([...rollout.accepted, ...failed])];
   const progress = { ...rollout.progress, halt: undefined, switched: undefined };

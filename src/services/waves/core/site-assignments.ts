@@ -35,9 +35,9 @@ import {
   keptOwnGeneration,
   ordersForChild,
   ordersOf,
-  pinOfChild,
   previousGenerationOf,
 } from './orders.ts';
+import { noteOwnArrival } from './own-verdicts.ts';
 import { ChangedRollouts, RolloutTable, rolloutOf } from './records.ts';
 
 export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
@@ -46,8 +46,11 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
   for (const id of changes.changedAssignments)
     for (const one of state.instancesOfAssignment(id)) instances.add(one);
   for (const subject of changes.part(ChangedRollouts))
-    for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? [])
+    for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? []) {
+      const service = state.services.get(key);
+      if (service) noteOwnArrival(state, service);
       for (const one of state.instancesOf(key)) instances.add(one);
+    }
   for (const instance of instances) {
     const service = instance && state.services.get(instance.service);
     if (!instance || !service || service.deleting || instance.leaving !== null) continue;
@@ -62,7 +65,6 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
 
 /** A replacement that has begun on the own nodes continues, as it does at a site. */
 function findOwnStay(state: OrchestratorState, service: ServiceRecord, instance: InstanceRecord) {
-  if (pinOfChild(state, service, OWN_NODES)) return 'pinned';
   if (instance.stays === 'deselected') return instance.stays;
   if (keptOwnGeneration(state, service) === undefined) return undefined;
   const latest = state.successorOf(instance.id) ?? instance;

@@ -111,6 +111,13 @@ export function assessSites(
       : { ...ACTIVE, isAffected: false };
   for (const [name, shown] of unaffected)
     if (!sites.has(name)) sites.set(name, rest.isAffected ? rest : { ...rest, shown });
+  const { failure, isEarlier } = rollout.ownVerdict ?? {};
+  if (failure)
+    sites.set(state.name, {
+      state: 'failed',
+      reason: `rolled back: ${failure}`,
+      isAffected: !isEarlier,
+    });
   const pins = new Map(rollout.pins.map(({ site, version }) => [site, version]));
   const longest = Math.max(0, ...[...pins.keys()].map(({ length }) => length));
   for (const name of new Set([...sites.keys(), ...pins.keys()])) {
