@@ -1,7 +1,10 @@
 /** The root's own nodes are a site like any other: waves/own-nodes-return, pins and windows. */
+
 import { describe, expect, test } from 'vitest';
-import { DEADLINE_SECONDS, openShop } from '../sim/migrating-shop.ts';
-import { SHOP, WaveFleet } from '../sim/wave-fleet.ts';
+import { must } from '../../src/core/base/assert.ts';
+import { siteView } from '../../src/services/sites/core/site-views.ts';
+import { CHECKED, DEADLINE_SECONDS, openShop } from '../sim/migrating-shop.ts';
+import { closeWindows, SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const BOTH_AT_ONCE = {
   update: { maxParallel: 2, provenAfter: '2s', deadline: '20s', maxFailures: 2 },
@@ -37,6 +40,7 @@ describe.each([
       reason: expect.stringMatching(/^root.* rolled back: shop-till/),
     });
     expect(fleet.site('root')).toMatchObject({ state: 'failed', version: 2 });
+    expect(siteView('root', fleet.context)).toMatchObject({ state: 'online', health: 'degraded' });
     restartRoot(fleet);
     await shop.run();
     expect([shop.tills(), fleet.view.state]).toEqual([['1', '2'], 'halted']);
@@ -113,6 +117,19 @@ test('a failed migration on the own nodes spares the sites that have yet to get 
   expect([shop.tills(), shop.fleet.view.state]).toEqual([['1', '2', '1', '1'], 'halted']);
 });
 
+test.each(['root', 'a'])(
+  'a migration is not passed on while %s has yet to prove it',
+  async (site) => {
+    const shop = await openShop(`${site} b`, CHECKED);
+    shop.fleet.cutOff('b');
+    await shop.run(60);
+    await shop.release('2', 'hangs', 1);
+    shop.fleet.reconnect('b');
+    await shop.run(2 * DEADLINE_SECONDS);
+    expect([shop.tills(), ...shop.schemas.values()]).toEqual([['1', '1'], 2, 1]);
+  },
+);
+
 test('a pin to an earlier release does not repeat its migration', async () => {
   const shop = await openShop('root', {});
   await shop.release('2', '2');
@@ -183,4 +200,144 @@ test('a pin moves them between releases with other members', async () => {
     '3 3',
     ['shop-db', 'shop-web'],
   ]);
+});
+
+// The same tests run for a site, so that the two cannot differ.
+describe.each(['root', 'a'])('the maintenance window of %s', (site) => {
+  const ports = [{ name: 'http', hostPort: 8080 }];
+  const SECOND = {
+    rollout: {
+      waves: [
+        { name: 'first', sites: 'name=b' },
+        { name: 'second', sites: `name=${site}`, approval: 'manual' },
+      ],
+    },
+  };
+
+  async function start(common: object, inMinutes: number) {
+    const fleet = await WaveFleet.start(
+      [site, 'b'],
+      { update: { ...BOTH_AT_ONCE.update, maxParallel: site === 'root' ? 1 : 2 }, ...common },
+      true,
+    );
+    fleet.own = { till: { ports }, web: { ports } };
+    await closeWindows(fleet, [site], inMinutes);
+    return fleet;
+  }
+
+  test('holds a staged release with other members, also through a restart', async () => {
+    const fleet = await start({}, 3);
+    await fleet.release('2', 30, ['db', 'web']);
+    restartRoot(fleet);
+    await fleet.run(30);
+    expect([fleet.versionsAt(site), fleet.versionsAt('b')]).toEqual(['1 1', '2 2']);
+    expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-till']);
+    expect(fleet.site(site)).toMatchObject({ state: 'staged', hold: 'window', version: 1 });
+    expect(fleet.application.reason).toContain('waiting for the maintenance window');
+    expect(siteView(site, fleet.context)?.health).toBe('healthy');
+    await fleet.run(140);
+    expect([fleet.versionsAt(site), fleet.view.state]).toEqual(['2 2', 'complete']);
+    expect([fleet.membersAt(site), fleet.application.phase]).toEqual([
+      ['shop-db', 'shop-web'],
+      'RUNNING',
+    ]);
+  });
+
+  test('lets --now and a rollback pass, and holds the next release again', async () => {
+    const fleet = await start({}, 600);
+    await fleet.release('2');
+    await fleet.steer('expedite');
+    expect([fleet.versionsAt(site), fleet.view.state]).toEqual(['2 2', 'complete']);
+    await fleet.send({ type: 'rollbackApplication', name: 'shop' }, 25);
+    expect(fleet.versionsAt(site)).toBe('1 1');
+    await fleet.release('3');
+    expect([fleet.versionsAt(site), fleet.versionsAt('b')]).toEqual(['1 1', '3 3']);
+  });
+
+  test('keeps its programs running through an abort', async () => {
+    const fleet = await start({}, 600);
+    const { host } = must(fleet.world.nodes[0], site);
+    const before = host.running();
+    await fleet.release('2', 15, ['db', 'web']);
+    await fleet.steer('abort', 25);
+    expect([host.running(), fleet.view.state, fleet.application.phase]).toEqual([
+      before,
+      'complete',
+      'RUNNING',
+    ]);
+  });
+
+  test('lets the fix of a broken release pass', async () => {
+    const fleet = await start({}, 600);
+    fleet.crashing.add(`${site} 1 shop-till`);
+    await fleet.release('2', 60);
+    expect(fleet.versionsAt(site)).toBe('2 2');
+  });
+
+  test('does not hold a change that concerns only another site', async () => {
+    const fleet = await start({}, 600);
+    await fleet.declare('b', { values: { KEY: 'new' } });
+    await fleet.run(20);
+    expect([fleet.running('KEY'), fleet.view.state, fleet.application.phase]).toEqual([
+      expect.stringContaining('b:newnew'),
+      'complete',
+      'RUNNING',
+    ]);
+  });
+
+  test('does not open for a wave that has not been released', async () => {
+    const fleet = await start(SECOND, 2);
+    await fleet.release('2', 150);
+    expect(fleet.site(site)).toMatchObject({ state: 'staged', hold: 'release' });
+    expect(fleet.application.reason).toContain('needs approval');
+    await fleet.declare(site);
+    await fleet.run(15);
+    expect([fleet.versionsAt(site), fleet.versionsAt('b')]).toEqual(['1 1', '2 2']);
+    await fleet.steer('promote');
+    expect([fleet.versionsAt(site), fleet.view.state]).toEqual(['2 2', 'complete']);
+  });
+
+  test('holds up its wave, and still applies after the wave is skipped', async () => {
+    const fleet = await start(
+      { rollout: { waves: [{ name: 'first', sites: `name=${site}` }] } },
+      3,
+    );
+    await fleet.release('2', 30);
+    expect([fleet.versionsAt(site), fleet.versionsAt('b')]).toEqual(['1 1', '1 1']);
+    await fleet.steer('skip', 30);
+    expect([fleet.versionsAt(site), fleet.versionsAt('b')]).toEqual(['1 1', '2 2']);
+    await fleet.run(140);
+    expect(fleet.versionsAt(site)).toBe('2 2');
+  });
+
+  test('holds a pin to a later release', async () => {
+    const fleet = await start({}, 3);
+    await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 }, 0);
+    await fleet.release('2');
+    await fleet.release('3');
+    await fleet.send({ type: 'pinSite', ...SHOP, site, version: 2 });
+    expect(fleet.versionsAt(site)).toBe('1 1');
+    await fleet.run(150);
+    expect(fleet.versionsAt(site)).toBe('2 2');
+  });
+
+  test('does not delay the return from a release that fails in it', async () => {
+    const fleet = await start(ROOT_LAST, 2);
+    fleet.crashing.add(`${site} 2 shop-web`);
+    await fleet.release('2', 160, ['db', 'web']);
+    expect([fleet.versionsAt(site), fleet.site(site)?.state]).toEqual(['1 1', 'failed']);
+    expect(fleet.sitesThatRan('2')).toContain(site);
+  });
+
+  test('holds a service with a fixed number of replicas', async () => {
+    const fleet = await WaveFleet.start([site], { replicas: 1 });
+    await closeWindows(fleet, [site], 2);
+    await fleet.release('2', 45, ['db', 'web']);
+    expect([fleet.running(), fleet.membersAt(site)]).toEqual([
+      `${site}:11`,
+      ['shop-db', 'shop-till'],
+    ]);
+    await fleet.run(100);
+    expect([fleet.running(), fleet.view.state]).toEqual([`${site}:22`, 'complete']);
+  });
 });

@@ -137,7 +137,7 @@ export interface ServiceRecord {
   parentRestart?: number | undefined;
   /** For a service of the parent: the highest version among its assignments. */
   parentVersion?: number | undefined;
-  /** For a service of the parent: set until this site begins to activate the current version. */
+  /** Set until the own nodes begin to activate the version that they should run. */
   pendingSwitch?:
     | {
         /** The generation that serves meanwhile, or 0 if there is none. */

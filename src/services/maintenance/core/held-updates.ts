@@ -7,6 +7,7 @@
  *  - maintenance/repair-with-serving: Meanwhile, every instance that has to be replaced or added
  *    gets the version that serves.
  */
+
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -27,13 +28,13 @@ const PLACEMENT_GRACE_MS = 5_000;
 
 /** Begins the switch if nothing holds it and all members are staged, and returns true if so. */
 export function decideSwitch(plan: ServicePlan): boolean {
-  const { context, decisions, generation, service } = plan;
+  const { context, decisions, service } = plan;
   if (!plan.awaitsSwitch || stopOf(service)) return false;
   const hold = findHold(context, service);
   if (hold) {
     for (const { id } of plan.kept.filter((one) => plan.isHeld(one)))
       context.observations.restartDeadline(id);
-    if (hold.cause !== 'lock') return false;
+    if (hold.cause !== 'lock' && !changesNothing(plan)) return false;
   }
   if (!canSwitch(plan)) return false;
   const others = plan.siblings.filter((one) => one.awaitsSwitch);
@@ -41,9 +42,23 @@ export function decideSwitch(plan: ServicePlan): boolean {
   const members = [plan, ...others];
   if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0)
     return false;
-  const siblings = others.map((one) => ({ service: one.service.key, generation: one.generation }));
-  decisions.push({ do: 'beginSwitch', service: service.key, generation, siblings });
+  const siblings = others.map(versionIn);
+  decisions.push({ do: 'beginSwitch', ...versionIn(plan), siblings });
   return true;
+}
+
+function versionIn({ service: { generation, key } }: ServicePlan) {
+  return { service: key, generation };
+}
+
+/** A site is not sent a change that concerns only other sites, whereas the root has them all. */
+function changesNothing(plan: ServicePlan): boolean {
+  const isUntouched = (member: ServicePlan) =>
+    ownInstancesOf(member.context.state, member.service).every(
+      (one) => !one.isStaging && keepsProcess(member, one) && isSelected(member, one),
+    );
+  if (plan.service.owner === 'parent' || !isUntouched(plan)) return false;
+  return plan.siblings.every((one) => !one.awaitsSwitch || isUntouched(one));
 }
 
 /** The instances that the switch begins by replacing, removing or adding. */
@@ -75,9 +90,11 @@ function canSwitch(plan: ServicePlan): boolean {
   return isColocated(spec) ? staging.every(isPrepared) : staging.some(isPrepared);
 }
 
-function hasOpenPlace({ context, servingSpec }: ServicePlan): boolean {
-  return (
-    !isForEachPlace(servingSpec) || [...context.placesOf(servingSpec).values()].includes('open')
+function hasOpenPlace(plan: ServicePlan): boolean {
+  const { context, servingSpec } = plan;
+  if (!isForEachPlace(servingSpec)) return true;
+  return [...context.placesOf(servingSpec)].some(
+    ([place, need]) => need === 'open' && plan.covers(place),
   );
 }
 
@@ -88,9 +105,12 @@ function canYieldCapacity({ kept, spec }: ServicePlan): boolean {
 
 /** Whether the switch replaces the instance, rather than keeping or removing it. */
 function needsSuccessor(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (isAbsent(plan.spec) || plan.hasCurrentVersion(instance)) return false;
+  return !keepsProcess(plan, instance) && isSelected(plan, instance);
+}
+
+function isSelected(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, spec } = plan;
-  if (isAbsent(spec) || plan.hasCurrentVersion(instance) || keepsProcess(plan, instance))
-    return false;
   return !isForEachPlace(spec) || context.placesOf(spec).has(plan.placeOf(instance) ?? OWN_NODES);
 }
 

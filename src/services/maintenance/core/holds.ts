@@ -7,6 +7,7 @@
  *  - maintenance/in-window-only: Outside its windows, a site switches only for a first deployment,
  *    a rollback, `--now`, or a version that changes a broken service or one of its dependencies.
  */
+
 import { addTo } from '../../../core/base/collections/set-index.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -18,6 +19,7 @@ import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
+import { rolloutOf } from '../../waves/core/records.ts';
 import { RETURN_GRACE_MS } from './parent-contact.ts';
 import { type HoldCause, SiteClock } from './site-clock.ts';
 import { awaitsSwitch, isPending, isUnreleased, isUrgent, ownInstancesOf } from './switches.ts';
@@ -46,7 +48,7 @@ function findCause(
   const watch = local(HoldWatch);
   const isServing = queryMembers(context, service, isDeployed) && !watch.isBroken(service);
   const closed = isServing ? local(SiteClock).findWindowHold() : undefined;
-  if (closed || !watch.awaitsParent(service, isStaged)) return closed;
+  if (closed || service.owner === 'user' || !watch.awaitsParent(service, isStaged)) return closed;
   return { cause: 'parent', reason: 'waiting for the parent to confirm the release' };
 }
 
@@ -54,8 +56,8 @@ function isPendingAndUnreleased({ state }: HoldContext, service: ServiceRecord):
   return isPending(service) && isUnreleased(state, service);
 }
 
-function isPendingAndUrgent(_: HoldContext, service: ServiceRecord): boolean {
-  return isPending(service) && isUrgent(service);
+function isPendingAndUrgent({ state }: HoldContext, service: ServiceRecord): boolean {
+  return isPending(service) && (isUrgent(service) || !!rolloutOf(state, service)?.isUrgent);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
-import { declaredSites } from '../../sites/core/declared-sites.ts';
+import { declaredSite, declaredSites } from '../../sites/core/declared-sites.ts';
 import type { SiteSchedules } from './message-fields.ts';
 import type { MaintenanceSchedule } from './windows.ts';
 
@@ -23,7 +23,15 @@ export class MaintenanceState implements StatePart {
 
 /** Undefined if this site may update at any time. */
 export function ownScheduleOf(state: OrchestratorState): MaintenanceSchedule | undefined {
-  return state.part(MaintenanceState).schedules.find(({ sites }) => sites.includes(''));
+  const inherited = state.part(MaintenanceState).schedules.find(({ sites }) => sites.includes(''));
+  return inherited ?? rootScheduleOf(state);
+}
+
+/** The windows of the root's own nodes, which are those of the Site with the root's name. */
+export function rootScheduleOf(state: OrchestratorState): MaintenanceSchedule | undefined {
+  if (state.upstream !== null) return undefined;
+  const { maintenanceWindows: windows, timeZone } = declaredSite(state, state.name)?.spec ?? {};
+  return windows && timeZone ? { windows, timeZone } : undefined;
 }
 
 /** What each child is sent. Windows that were declared here take precedence over the parent's. */

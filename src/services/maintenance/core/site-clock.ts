@@ -4,12 +4,13 @@
  * Invariant:
  *  - maintenance/trusted-clock-only: A window opens only if the clock agrees with the parent's or,
  *    after a start without the parent, with the machine's hardware clock. A box without a hardware
- *    clock boots with the time of its last shutdown, which looks plausible.
+ *    clock boots with the time of its last shutdown, which looks plausible. The root's clock is
+ *    the reference for all others, so it only has to be set.
  */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import { isTimeZone, type UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import { MaintenanceState, ownScheduleOf } from './schedules.ts';
+import { MaintenanceState, ownScheduleOf, rootScheduleOf } from './schedules.ts';
 import { findOpenPeriod, formatOpening, type MaintenanceSchedule } from './windows.ts';
 
 export type HoldCause = Omit<UpdateHold, 'isStaged'>;
@@ -45,7 +46,10 @@ export class SiteClock {
     const doubt = this.#findDoubt();
     if (doubt) return { cause: 'clock', reason: `${doubt}, so no window opens` };
     const known = this.#verdict;
-    const isValid = known?.schedule === schedule && nowMs >= known.fromMs && nowMs < known.untilMs;
+    const isValid =
+      known?.schedule.windows === schedule.windows &&
+      nowMs >= known.fromMs &&
+      nowMs < known.untilMs;
     this.#verdict = isValid ? known : { schedule, fromMs: nowMs, ...judgeWindow(schedule, nowMs) };
     return this.#verdict.hold;
   }
@@ -53,6 +57,7 @@ export class SiteClock {
   #findDoubt(): string | undefined {
     const { clock, init, nowMs, state } = this.#context;
     if (!isClockSet(nowMs)) return 'the clock is not set';
+    if (rootScheduleOf(state)) return undefined;
     if (this.isSkewed ?? state.part(MaintenanceState).isClockSkewed)
       return "the clock differs from the root's";
     if (this.isSkewed === false) return undefined;

@@ -11,6 +11,7 @@
  */
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
@@ -30,6 +31,9 @@ import {
 import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isOnTrial, versionOf } from '../../rollouts/core/versions.ts';
+import { activationIn, ordersOf } from '../../waves/core/orders.ts';
+import { ownGenerationFor, ownPinOf } from '../../waves/core/own-release.ts';
+import { rolloutOf } from '../../waves/core/records.ts';
 import { ownScheduleOf } from './schedules.ts';
 
 /** The service and the other members of its application. */
@@ -60,6 +64,11 @@ function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean 
 
 /** A rollback needs no release, even if it arrives together with new values that are held. */
 export function isUnreleased(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (service.owner === 'user')
+    return (
+      !ownPinOf(state, rolloutOf(state, service)) &&
+      activationIn(ordersOf(state, service)) === 'held'
+    );
   return hasActivation(service, 'held') && !someMember({ state }, service, isPendingRollback);
 }
 
@@ -78,7 +87,13 @@ export function isUrgent(service: ServiceRecord): boolean {
 /** Whether the current version may only be staged on the own nodes, until `beginSwitch`. */
 export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!isPending(service)) return false;
-  if (!someMember({ state }, service, mayBeHeld) && !ownScheduleOf(state)) return false;
+  if (service.owner === 'user' && isForEachPlace(currentSpecOf(service))) return true;
+  if (
+    service.owner === 'parent' &&
+    !someMember({ state }, service, mayBeHeld) &&
+    !ownScheduleOf(state)
+  )
+    return false;
   // A region only passes the version on, and each of its sites chooses the moment.
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
   if (kept.length > 0 && ownInstancesOf(state, service).length === 0) return false;
@@ -88,7 +103,8 @@ export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): 
 /** Whether the instance is staged for a switch that may be days away. */
 export function isHeldInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
   const service = instance.isStaging && state.services.get(instance.service);
-  return service?.generation === instance.generation && awaitsSwitch(state, service);
+  if (!service || !awaitsSwitch(state, service)) return false;
+  return (ownGenerationFor(state, instance) ?? service.generation) === instance.generation;
 }
 
 /** The generation that serves until the switch. Undefined if the service is new at this site. */

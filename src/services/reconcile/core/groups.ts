@@ -1,8 +1,10 @@
 /** Divides the instances of a service into the groups that the reconciler converges separately. */
 
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { StateContext } from '../../applications/core/members.ts';
+import { currentSpecOf, type StateContext } from '../../applications/core/members.ts';
+import { isPending } from '../../maintenance/core/switches.ts';
 import { isOnOwnNodes, ownGenerationOf } from '../../waves/core/own-release.ts';
 import {
   activeAssignments,
@@ -27,12 +29,13 @@ export function groupsOf(service: ServiceRecord, state: OrchestratorState): Inst
 function groupsOfDeclared(service: ServiceRecord, state: OrchestratorState): InstanceGroup[] {
   const { generation, key, replicas } = service;
   const [instances, wanted] = [state.instancesOf(key), ownGenerationOf(state, service)];
-  if (wanted === undefined) return [{ generation, replicas, instances }];
+  const isWaiting = isPending(service) && isForEachPlace(currentSpecOf(service));
+  if (wanted === undefined && !isWaiting) return [{ generation, replicas, instances }];
   const own = instances.filter((one) => isOnOwnNodes(state, one));
   const sites = instances.filter((one) => !isOnOwnNodes(state, one));
   return [
     { generation, replicas, instances: sites, places: 'sites' },
-    { generation: wanted, replicas, instances: own, places: 'own' },
+    { generation: wanted ?? generation, replicas, instances: own, places: 'own' },
   ];
 }
 

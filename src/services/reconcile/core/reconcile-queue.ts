@@ -187,8 +187,9 @@ export class ReconcileQueue {
     for (const key of this.#updating) {
       const service = this.#state.services.get(key);
       // A hold may last for days, and `HoldWatch` announces its end.
-      if (service && isUpdating(this.#state, service) && !findHold(this.#components, service))
-        this.#dirty.add(key);
+      // The root's hold concerns only its own nodes, and its sites continue.
+      const isHeld = service?.owner === 'parent' && findHold(this.#components, service);
+      if (service && !isHeld && isUpdating(this.#state, service)) this.#dirty.add(key);
       else if (service && (isSoaking(service) || hasClosedLocks(this.#state, service)))
         this.#dirty.add(key);
       else if (service && hasInterruptedSwitch(this.#state, service)) this.#dirty.add(key);

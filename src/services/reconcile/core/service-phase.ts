@@ -20,7 +20,7 @@ import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
-import { ownFailureOf, ownGenerationFor } from '../../waves/core/own-release.ts';
+import { isOnOwnNodes, ownFailureOf, ownGenerationFor } from '../../waves/core/own-release.ts';
 import { DESELECTED, explainWaves } from '../../waves/core/reasons.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { wantedGeneration } from './assignments.ts';
@@ -228,7 +228,10 @@ function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts):
 function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   const { context, isEverywhere, kept, problems, service } = facts;
   const hold = describeHold(service, context);
-  if (hold)
+  // The root shows the progress of its sites first.
+  const isAtSites = (one: InstanceRecord) =>
+    !isOnOwnNodes(context.state, one) && isOutdated(one, facts);
+  if (hold && (service.owner === 'parent' || (hold.cause !== 'release' && !kept.some(isAtSites))))
     return problems.length > 0
       ? { phase: 'DEGRADED', reason: causeOf(facts) }
       : { phase: 'UPDATING', reason: hold.reason };

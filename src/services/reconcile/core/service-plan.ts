@@ -120,9 +120,8 @@ export class ServicePlan {
     this.spec = this.isOwn
       ? ownSpecOf(context.state, service)
       : must(service.specs.get(group.generation), 'present spec');
-    this.awaitsSwitch =
-      whole?.awaitsSwitch ??
-      (group.generation === service.generation && awaitsSwitch(context.state, service));
+    const isGated = group.places ? this.isOwn : group.generation === service.generation;
+    this.awaitsSwitch = whole?.awaitsSwitch ?? (isGated && awaitsSwitch(context.state, service));
     this.servingGeneration = this.awaitsSwitch ? servingGenerationOf(service) : undefined;
     this.servingSpec = service.specs.get(this.servingGeneration ?? 0) ?? this.spec;
     this.kept = group.instances.filter((instance) => instance.leaving === null);

@@ -26,6 +26,7 @@ import {
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
+import { awaitsOwnSwitch } from '../../maintenance/core/own-switches.ts';
 import { hasInterruptedSwitch } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
@@ -174,6 +175,7 @@ function hasWorkedEverywhere(plan: ServicePlan): boolean {
     !kept.some(hasFailed) &&
     !hasSilentSite(plan) &&
     !ownHaltOf(context.state, plan.service) &&
+    !awaitsOwnSwitch(plan) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
   );
 }
@@ -507,7 +509,9 @@ function slotsOf(plan: ServicePlan): number {
     versionOf(plan.service, plan.generation)?.outcome === 'worked' || present.some(isDone);
   const isToAll = isSentToAll(plan);
   const needsNoSlot = (one: InstanceRecord) =>
-    isOnCluster(plan, one) && (isToAll || (hasWorked && awaitsOwnMoment(plan, one)));
+    isOnCluster(plan, one)
+      ? isToAll || (hasWorked && awaitsOwnMoment(plan, one))
+      : plan.service.owner === 'user' && plan.isHeld(one);
   const underWay = present.filter(
     (one) => !isDone(one) && !isSkipped(one) && !needsNoSlot(one),
   ).length;

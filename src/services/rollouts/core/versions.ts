@@ -72,7 +72,8 @@ function findPendingSwitch(
   { generation, owner, pendingSwitch, versions }: ServiceRecord,
   { cause, sameAs }: NewVersion,
 ): ServiceRecord['pendingSwitch'] {
-  if (owner === 'user' || !versions) return undefined;
+  if (owner === 'user') return pendingSwitch; // see own-switches.ts
+  if (!versions) return undefined;
   if (sameAs !== undefined) return cause === 'restart' ? pendingSwitch : undefined;
   return { from: pendingSwitch?.from ?? generation };
 }
@@ -223,7 +224,8 @@ export function applyVerdict(
   if (!service || service.generation !== decision.generation || version?.outcome !== 'open') return;
   if (decision.do === 'completeVersion') {
     version.outcome = 'worked';
-    service.pendingSwitch = undefined;
+    // A rollout can complete without the own nodes, which still wait for their window.
+    if (service.owner === 'parent') service.pendingSwitch = undefined;
     if (decision.hasRunWithoutData) version.hasRunWithoutData = true;
     changes.changedServices.add(service.key);
     return;

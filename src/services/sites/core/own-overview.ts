@@ -131,7 +131,7 @@ function listWorst<Item extends { readonly name: string }>(
 }
 
 /** Returns undefined unless the child is a node that runs this cluster's work. */
-function overviewOfNode(name: string, context: ViewContext): OverviewNode | undefined {
+export function overviewOfNode(name: string, context: ViewContext): OverviewNode | undefined {
   const record = context.state.children.get(name)?.record;
   if (record?.kind !== 'node' || record.isFree) return undefined;
   const state = childState(name, context);

@@ -28,6 +28,7 @@ import {
 } from '../../values/core/site-inputs.ts';
 import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
+import { rootStatusOf } from './root-status.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 import { isWildcard, listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
@@ -84,7 +85,8 @@ function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteV
 
 function listedSite(path: string, context: ViewContext, skipped: SkippedServices): SiteView | null {
   const declared = declaredSite(context.state, path);
-  const status = context.local(SiteIndex).statusOf(path);
+  const isRoot = declared !== undefined && path === context.state.name;
+  const status = context.local(SiteIndex).statusOf(path) ?? (isRoot ? rootStatusOf(context) : null);
   const { counts, failedTasks, nodes, services } = status?.overview ?? EMPTY_OVERVIEW;
   const isRevoked = context.state.children.get(path)?.record.isRevoked;
   if (!declared && !isRevoked && counts.nodes === 0) return null;

@@ -25,8 +25,9 @@ import {
 import { rolloutOf } from './records.ts';
 
 /** Whether the instance's site is not trying the version yet, so that it cannot fail there. */
-export function isHeldAtSite({ context }: ServicePlan, instance: InstanceRecord): boolean {
-  return context.observations.reportOf(instance)?.hold !== undefined;
+export function isHeldAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (plan.service.owner === 'user' && plan.isHeld(instance)) return true;
+  return plan.context.observations.reportOf(instance)?.hold !== undefined;
 }
 
 /** Whether the instance's site has the release, and waits for its window or for a lock. */

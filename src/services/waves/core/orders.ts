@@ -160,7 +160,7 @@ export function isInWaves(state: OrchestratorState, service: ServiceRecord): boo
 export function keptOwnGeneration(state: OrchestratorState, service: ServiceRecord) {
   if (service.owner === 'parent' || activationIn(ordersOf(state, service)) !== 'held')
     return undefined;
-  if (ownGenerationOf(state, service) !== undefined) return undefined;
+  if (service.pendingSwitch || ownGenerationOf(state, service) !== undefined) return undefined;
   const generation = previousGenerationOf(state, service);
   const spec = service.specs.get(generation);
   return spec && !isAbsent(spec) ? generation : null;

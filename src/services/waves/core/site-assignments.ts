@@ -22,6 +22,7 @@ import {
   isOutdatedInstance,
   siblingInstancesOn,
 } from '../../applications/core/members.ts';
+import { followOwnSwitch } from '../../maintenance/core/own-switches.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
@@ -45,12 +46,15 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
   for (const id of changes.changedInstances) instances.add(state.instances.get(id));
   for (const id of changes.changedAssignments)
     for (const one of state.instancesOfAssignment(id)) instances.add(one);
-  for (const subject of changes.part(ChangedRollouts))
-    for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? []) {
+  for (const subject of changes.part(ChangedRollouts)) {
+    const rollout = state.part(RolloutTable).bySubject.get(subject);
+    for (const { key } of rollout?.members ?? []) {
       const service = state.services.get(key);
       if (service) noteOwnArrival(state, service);
       for (const one of state.instancesOf(key)) instances.add(one);
     }
+    if (rollout) followOwnSwitch(state, rollout);
+  }
   for (const instance of instances) {
     const service = instance && state.services.get(instance.service);
     if (!instance || !service || service.deleting || instance.leaving !== null) continue;

@@ -29,6 +29,8 @@ import {
   siblingInstancesOn,
   siblingsOf,
 } from '../../applications/core/members.ts';
+import { describeHold } from '../../maintenance/core/hold-reports.ts';
+import { awaitsSwitch } from '../../maintenance/core/switches.ts';
 import { explainSkipped } from '../../reconcile/core/service-phase.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isRetryUnconfirmed, reportedRollback } from '../../rollouts/core/failures.ts';
@@ -270,7 +272,10 @@ function assessInstance(
     return { state: 'failed', reason: failure };
   if (instance.stays === 'deselected') return assessDeselected(service, instance, context);
   if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
-  const hold = isCurrent && observations.reportOf(instance)?.hold;
+  const isWaiting = cluster === '' && service.owner === 'user' && awaitsSwitch(state, service);
+  const hold = isWaiting
+    ? describeHold(service, context)
+    : isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
   if (instance.stays || (isHeld && !isCurrent))
