@@ -202,6 +202,23 @@ test('a pin moves them between releases with other members', async () => {
   ]);
 });
 
+test('all own nodes of a per-node application return, and leave the site alone', async () => {
+  const fleet = await WaveFleet.start(['root', 'b'], { ...ROOT_FIRST, replicas: 'per-node' });
+  const second = fleet.world.addNode(fleet.root, 'second', {
+    total: { cpuMilli: 2_000, memoryBytes: 2 ** 31, diskBytes: 2 ** 33 },
+  });
+  await fleet.world.join(second);
+  second.start();
+  await fleet.run(15);
+  await fleet.release('2', 40);
+  expect(fleet.running()).toBe('b:22 root:2222');
+  await fleet.send({ type: 'pinSite', ...SHOP, site: 'root', version: 1 }, 25);
+  expect(fleet.running()).toBe('b:22 root:1111');
+  await fleet.send({ type: 'unpinSite', ...SHOP, site: 'root' }, 25);
+  await fleet.release({ db: '3', till: 'bad' }, 40);
+  expect([fleet.running(), fleet.view.state]).toEqual(['b:22 root:2222', 'halted']);
+});
+
 // The same tests run for a site, so that the two cannot differ.
 describe.each(['root', 'a'])('the maintenance window of %s', (site) => {
   const ports = [{ name: 'http', hostPort: 8080 }];

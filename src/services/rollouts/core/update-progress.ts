@@ -40,6 +40,7 @@ import {
 } from '../../waves/core/held-sites.ts';
 import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
 import { ownGenerationFor, ownHaltOf } from '../../waves/core/own-release.ts';
+import { awaitsOwnSiblings } from '../../waves/core/own-verdicts.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
@@ -499,6 +500,7 @@ function slotsOf(plan: ServicePlan): number {
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
     plan.isProven(one) &&
+    !awaitsOwnSiblings(plan, one) &&
     (!haltsOnFailure(plan.context, plan.service) ||
       (hasStayedReady(plan, one) && areSiblingsProven(plan, one)));
   // A rollback has no deadline, and may free the very capacity that an additional instance lacks.

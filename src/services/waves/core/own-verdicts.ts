@@ -8,7 +8,7 @@
  */
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
-import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -20,11 +20,13 @@ import {
   queryMembers,
   type StateContext,
   someMember,
+  someSibling,
 } from '../../applications/core/members.ts';
 import { hasReleasedMigration } from '../../applications/core/trials.ts';
 import { ownInstancesOf } from '../../maintenance/core/switches.ts';
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
 import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
 import { ordersOf } from './orders.ts';
@@ -66,6 +68,25 @@ function hasWorkedHere(context: ReconcileContext, members: readonly ServiceRecor
     one.generation === state.services.get(one.service)?.generation &&
     observations.isProven(one, state.specOf(one).update.provenAfter);
   return instances.length > 0 && instances.every(isProven);
+}
+
+/**
+ * Whether another member has yet to prove itself on the own nodes, which then keep their slot of
+ * `update.maxParallel`. A site reports its finished members as queued for the same reason.
+ */
+export function awaitsOwnSiblings({ context, service }: ServicePlan, { place }: InstanceRecord) {
+  if (service.owner === 'parent' || place !== OWN_NODES) return false;
+  return someSibling(context, service, isProvingItself);
+}
+
+function isProvingItself(context: ReconcileContext, member: ServiceRecord): boolean {
+  const { observations, state } = context;
+  const isUnproven = (one: InstanceRecord) =>
+    one.generation === member.generation &&
+    !one.lost &&
+    canProgress(context, one, true) &&
+    !observations.isProven(one, state.specOf(one).update.provenAfter);
+  return isOnTrial(member) && ownInstancesOf(state, member).some(isUnproven);
 }
 
 export function applyOwnVerdict(
