@@ -10,7 +10,7 @@ import { isOutdatedInstance, queryMembers } from '../../services/applications/co
 import { areSiblingsStaged } from '../../services/applications/core/switchover.ts';
 import { haltsOnFailure, hasWorked } from '../../services/applications/core/trials.ts';
 import { findExcuse } from '../../services/conditions/core/excuses.ts';
-import { isPrepared } from '../../services/maintenance/core/held-updates.ts';
+import { changesNothing, isPrepared } from '../../services/maintenance/core/held-updates.ts';
 import { findHold } from '../../services/maintenance/core/holds.ts';
 import { SiteClock } from '../../services/maintenance/core/site-clock.ts';
 import {
@@ -51,8 +51,10 @@ type Members = readonly ServicePlan[];
 
 /** Takes the next step of the service's application. Returns true if all else has to wait for it. */
 export function decideRelease(plan: ServicePlan): boolean {
-  const { context, decisions, generation, service } = plan;
-  const site = generation === service.generation && queryMembers(context, service, readSite);
+  const { context, decisions, service } = plan;
+  const { generation } = service;
+  const site =
+    (plan.isOwn || plan.generation === generation) && queryMembers(context, service, readSite);
   if (!site) return false;
   const facts = new ObservedSite(plan);
   const step = stepSite(site, facts);
@@ -98,14 +100,14 @@ class ObservedSite implements SwitchFacts {
   }
 
   #read<Fact>(find: (members: Members) => Fact): Fact {
-    const { context, service } = this.#plan;
-    return context.state.cache.get(find, subjectOf(service), () =>
+    const { context, isOwn, service } = this.#plan;
+    return context.state.cache.get(find, `${subjectOf(service)} ${isOwn}`, () =>
       find([this.#plan, ...this.#plan.siblings]),
     );
   }
 
   get verdicts(): readonly VersionVerdict[] {
-    return this.#read(judgeMembers);
+    return this.#plan.isOwn ? [] : this.#read(judgeMembers);
   }
 
   get verdict(): SwitchFacts['verdict'] {
@@ -135,7 +137,7 @@ class ObservedSite implements SwitchFacts {
 
   get staged() {
     const others = this.#plan.siblings.filter((one) => one.awaitsSwitch);
-    return others.map(({ generation, service }) => ({ service: service.key, generation }));
+    return others.map(({ service: { generation, key } }) => ({ service: key, generation }));
   }
 
   get stranding(): string {
@@ -148,11 +150,13 @@ class ObservedSite implements SwitchFacts {
 }
 
 function findGate(members: Members): Gate {
-  const { context } = must(members[0], 'a member');
+  const first = must(members[0], 'a member');
+  const { context } = first;
   const services = members.map(({ service }) => service);
   // An update lock closes the gate only after the switch has asked for it (`isPrepared`).
   const isHeld = (one: ServiceRecord) => (findHold(context, one)?.cause ?? 'lock') !== 'lock';
-  if (services.some(isPending)) return services.some(isHeld) ? 'closed' : 'open';
+  if (services.some(isPending))
+    return services.some(isHeld) && !changesNothing(first) ? 'closed' : 'open';
   const lagging = services.filter(isLagging);
   if (lagging.some(servesUndoneVersion)) return 'urgent';
   if (lagging.some((one) => hasActivation(one, 'held'))) return 'closed';

@@ -2,7 +2,9 @@
  * Stores the revision that the parent wants at this site, and carries out the steps of site.ts that
  * change which revision the reconciler works towards.
  *
- * Invariant:
+ * Invariants:
+ *  - applications/retry-together: The members that a site has rolled back together leave that
+ *    rollback together, so the site never mixes two releases.
  *  - site/fallback-is-no-retry: A site does not try a program that has failed there merely because
  *    the parent returns to that program after a later one has failed.
  */

@@ -7,6 +7,7 @@
  *  - maintenance/repair-with-serving: Meanwhile, every instance that has to be replaced or added
  *    gets the version that serves.
  */
+
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -32,6 +33,16 @@ export function isPrepared(plan: ServicePlan): boolean {
   if (!members.every(canSwitch)) return false;
   const isLocked = members.some((one) => awaitsLocks(one, firstToSwitch(one)));
   return !isLocked && plan.decisions.length === 0;
+}
+
+/** A site is not sent a change that concerns only other sites, whereas the root has them all. */
+export function changesNothing(plan: ServicePlan): boolean {
+  const isUntouched = (member: ServicePlan) =>
+    ownInstancesOf(member.context.state, member.service).every(
+      (one) => !one.isStaging && keepsProcess(member, one) && isSelected(member, one),
+    );
+  if (plan.service.owner === 'parent') return false;
+  return [plan, ...plan.siblings].every((one) => !one.awaitsSwitch || isUntouched(one));
 }
 
 /** The instances that the switch begins by replacing, removing or adding. */
@@ -63,9 +74,11 @@ function canSwitch(plan: ServicePlan): boolean {
   return isColocated(spec) ? staging.every(isPrepared) : staging.some(isPrepared);
 }
 
-function hasOpenPlace({ context, servingSpec }: ServicePlan): boolean {
-  return (
-    !isForEachPlace(servingSpec) || [...context.placesOf(servingSpec).values()].includes('open')
+function hasOpenPlace(plan: ServicePlan): boolean {
+  const { context, servingSpec } = plan;
+  if (!isForEachPlace(servingSpec)) return true;
+  return [...context.placesOf(servingSpec)].some(
+    ([place, need]) => need === 'open' && plan.covers(place),
   );
 }
 
@@ -76,9 +89,12 @@ function canYieldCapacity({ kept, spec }: ServicePlan): boolean {
 
 /** Whether the switch replaces the instance, rather than keeping or removing it. */
 function needsSuccessor(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (isAbsent(plan.spec) || plan.hasCurrentVersion(instance)) return false;
+  return !keepsProcess(plan, instance) && isSelected(plan, instance);
+}
+
+function isSelected(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, spec } = plan;
-  if (isAbsent(spec) || plan.hasCurrentVersion(instance) || keepsProcess(plan, instance))
-    return false;
   return !isForEachPlace(spec) || context.placesOf(spec).has(plan.placeOf(instance) ?? OWN_NODES);
 }
 

@@ -89,8 +89,10 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
+import { judgeOwnNodes } from '../../waves/core/own-verdicts.ts';
 import { recordVerdicts } from '../../waves/core/site-verdicts.ts';
-import { groupsOf, selfOrganisingRules } from './assignments.ts';
+import { selfOrganisingRules } from './assignments.ts';
+import { groupsOf } from './groups.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 import { ServicePlan } from './service-plan.ts';
@@ -103,10 +105,10 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   forgetStopped(all);
   stopRemoved(all);
   if (service.deleting || needsPreviousVersion(context.state, service)) return decisions;
-  if (service.owner === 'user') reconcileGroup(all);
+  const groups = groupsOf(service, context.state);
+  if (service.owner === 'user' && groups.length === 1) reconcileGroup(all);
   else
-    for (const group of groupsOf(service, context.state))
-      reconcileGroup(new ServicePlan(service, context, group, decisions));
+    for (const group of groups) reconcileGroup(new ServicePlan(service, context, group, decisions));
   settleLocks(all);
   return decisions;
 }
@@ -120,7 +122,8 @@ function reconcileGroup(plan: ServicePlan): void {
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   // Each of these changes what every instance should run, so all other decisions wait for it.
-  if (decideRelease(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
+  if (judgeOwnNodes(plan) || decideRelease(plan)) return;
+  if (refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);
   if (recordVerdicts(plan)) return;

@@ -29,6 +29,7 @@ import {
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
+import { awaitsOwnSwitch } from '../../maintenance/core/own-switches.ts';
 import { hasInterruptedSwitch } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
@@ -41,6 +42,8 @@ import {
   isSentToAll,
 } from '../../waves/core/held-sites.ts';
 import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
+import { ownGenerationFor, ownHaltOf } from '../../waves/core/own-release.ts';
+import { awaitsOwnSiblings } from '../../waves/core/own-verdicts.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, pauseDeadlines, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
@@ -172,6 +175,8 @@ function hasWorkedEverywhere(plan: ServicePlan): boolean {
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
     !kept.some(hasFailed) &&
     !hasSilentSite(plan) &&
+    !ownHaltOf(context.state, plan.service) &&
+    !awaitsOwnSwitch(plan) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
   );
 }
@@ -246,10 +251,10 @@ function returnTarget(plan: ServicePlan): number | undefined {
 
 /** Whether the service's next step may depend on the time, or on its application. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isPending = ({ displaces, generation, isStaging, stays }: InstanceRecord) =>
-    (generation !== service.generation && !stays) ||
-    stays === 'restoring' ||
-    ((isStaging || displaces) && service.application !== undefined);
+  const isPending = (one: InstanceRecord) =>
+    (one.generation !== (ownGenerationFor(state, one) ?? service.generation) && !one.stays) ||
+    one.stays === 'restoring' ||
+    ((one.isStaging || one.displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||
     isQueued(state, service) ||
@@ -496,6 +501,7 @@ function slotsOf(plan: ServicePlan): number {
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
     plan.isProven(one) &&
+    !awaitsOwnSiblings(plan, one) &&
     (!haltsOnFailure(plan.context, plan.service) ||
       (hasStayedReady(plan, one) && areSiblingsProven(plan, one)));
   // A rollback has no deadline, and may free the very capacity that an additional instance lacks.
@@ -506,7 +512,9 @@ function slotsOf(plan: ServicePlan): number {
     versionOf(plan.service, plan.generation)?.outcome === 'worked' || present.some(isDone);
   const isToAll = isSentToAll(plan);
   const needsNoSlot = (one: InstanceRecord) =>
-    isOnCluster(plan, one) && (isToAll || (hasWorked && awaitsOwnMoment(plan, one)));
+    isOnCluster(plan, one)
+      ? isToAll || (hasWorked && awaitsOwnMoment(plan, one))
+      : plan.service.owner === 'user' && plan.isHeld(one);
   const underWay = present.filter(
     (one) => !isDone(one) && !isSkipped(one) && !needsNoSlot(one),
   ).length;

@@ -47,6 +47,12 @@ export interface RolloutProgress {
   readonly isComplete?: true | undefined;
 }
 
+interface OwnVerdict {
+  readonly failure?: string | undefined;
+  /** The failure is from before this change of other sites' values, and does not halt it. */
+  readonly isEarlier?: true;
+}
+
 export const NO_SOAK = { soak: undefined, suspendedSoakMs: undefined };
 
 /** A change creates a new object. */
@@ -61,6 +67,12 @@ export interface RolloutRecord extends RolloutTarget {
   readonly pins: readonly SitePin[];
   /** The failed sites despite which an operator has resumed the rollout. */
   readonly accepted: readonly string[];
+  /** Set once the members have worked or failed on the own nodes (own-verdicts.ts). */
+  readonly ownVerdict?: OwnVerdict | undefined;
+  /** What has last worked on the own nodes, if that is not the members' `previous`. */
+  readonly ownFallback?: SitePin['members'] | undefined;
+  /** The members' generations for which the own nodes' switch was last set up (own-switches.ts). */
+  readonly ownWanted?: readonly number[] | undefined;
   /** An operator has approved the next wave. */
   readonly isApproved?: true | undefined;
   readonly isPaused?: true | undefined;
@@ -128,9 +140,13 @@ export function wavePolicyOf({ cause, policy }: RolloutRecord): RolloutPolicy | 
 
 /** The generations whose specs a held or a pinned site may still need. */
 export function retainedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
-  const own = rolloutOf(state, service)?.members.filter(({ key }) => key === service.key) ?? [];
-  const kept = [...pinnedGenerations(state, service), ...fallbackGenerations(state, service)];
-  return [...kept, ...own.map(({ previous }) => previous)];
+  const { members = [], ownFallback = [] } = rolloutOf(state, service) ?? {};
+  return [
+    ...pinnedGenerations(state, service),
+    ...fallbackGenerations(state, service),
+    ...members.flatMap(({ key, previous }) => (key === service.key ? previous : [])),
+    ...ownFallback.flatMap(({ generation, key }) => (key === service.key ? generation : [])),
+  ];
 }
 
 /** The generations that sites may be sent because of their own verdicts (last-good.ts). */

@@ -23,6 +23,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { releaseOf } from '../../../releases/core/numbers.ts';
 import { isLagging } from '../../../releases/core/site-record.ts';
 import { currentSpecOf, isOutdatedInstance } from '../../applications/core/members.ts';
+import { followOwnSwitch } from '../../maintenance/core/own-switches.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
@@ -45,9 +46,9 @@ import {
   keptOwnGeneration,
   ordersForChild,
   ordersOf,
-  pinOfChild,
   previousGenerationOf,
 } from './orders.ts';
+import { noteOwnArrival } from './own-verdicts.ts';
 import { ChangedRollouts, RolloutTable, rolloutOf } from './records.ts';
 
 export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
@@ -55,9 +56,15 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
   for (const id of changes.changedInstances) instances.add(state.instances.get(id));
   for (const id of changes.changedAssignments)
     for (const one of state.instancesOfAssignment(id)) instances.add(one);
-  for (const subject of changes.part(ChangedRollouts))
-    for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? [])
+  for (const subject of changes.part(ChangedRollouts)) {
+    const rollout = state.part(RolloutTable).bySubject.get(subject);
+    for (const { key } of rollout?.members ?? []) {
+      const service = state.services.get(key);
+      if (service) noteOwnArrival(state, service);
       for (const one of state.instancesOf(key)) instances.add(one);
+    }
+    if (rollout) followOwnSwitch(state, rollout);
+  }
   for (const instance of [...instances]) {
     if (!instance || instance.leaving !== null || clusterOfInstance(state, instance) === '')
       continue;
@@ -81,7 +88,6 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
 
 /** A replacement that has begun on the own nodes continues, as it does at a site. */
 function findOwnStay(state: OrchestratorState, service: ServiceRecord, instance: InstanceRecord) {
-  if (pinOfChild(state, service, OWN_NODES)) return 'pinned';
   if (instance.stays === 'deselected') return instance.stays;
   if (keptOwnGeneration(state, service) === undefined) return undefined;
   const latest = state.successorOf(instance.id) ?? instance;
