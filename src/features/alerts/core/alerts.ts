@@ -24,7 +24,7 @@ type AlertPhase = 'firing' | 'resolved';
 export interface AlertChange extends WatchedNode {
   /** The sequence number of this change within its alert. */
   readonly number: number;
-  /** `updated` means that a problem has spread to more sites. */
+  /** `updated` means that a problem has spread to more sites, or is about another release. */
   readonly phase: AlertPhase | 'updated';
   readonly atMs: number;
   /** With the metric `health`: the default alert, whose id is `name`. */
@@ -68,8 +68,8 @@ export type AlertStep =
       readonly phase: AlertPhase;
       readonly nodes: readonly WatchedNode[];
     }
-  /** A default alert begins to fire, or its sites have changed. */
-  | { readonly do: 'raise'; readonly problem: Problem }
+  /** A default alert begins to fire, or its sites or its reason have changed. */
+  | { readonly do: 'raise'; readonly problem: Problem; readonly hasNewRelease?: true }
   | { readonly do: 'clear'; readonly problem: string }
   /** The webhook has accepted all changes up to this number. */
   | { readonly do: 'deliver'; readonly alert: string; readonly upTo: number };
@@ -107,7 +107,8 @@ function changeProblem(
   if (step.do === 'raise') problems.set(id, problem);
   else problems.delete(id);
   const known = new Set(before?.sources);
-  if (step.do === 'raise' && problem.sources.every((source) => known.has(source))) return;
+  const hasSpread = problem.sources.some((source) => !known.has(source));
+  if (step.do === 'raise' && !hasSpread && !step.hasNewRelease) return;
   const phase = step.do === 'clear' ? 'resolved' : before ? 'updated' : 'firing';
   const view = activeAlertOf(problem);
   for (const [name, record] of records) {

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { applicationRequest } from '../../../services/applications/core/testing/manifests.ts';
 import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { taskKind } from '../../tasks/core/kinds/task/kind.ts';
 import { AlertTable } from './alerts.ts';
@@ -269,4 +271,58 @@ test('a site that keeps an old version because it lacks a value raises an alert'
   root.request({ type: 'applyResource', kind: 'Site', name: 'graz', labels: {}, spec });
   tree.pass(3 * MINUTE_MS);
   expect(alertsOf(root)).toEqual([]);
+});
+
+describe('alerts/current-reason', () => {
+  function failRelease(tree: TestTree, site: TestOrchestrator, request: ClientRequest): void {
+    tree.nodes.set(site, 'stalls');
+    tree.root.request(request);
+    tree.pass(2_000);
+    site.stage('box');
+    const id = must(site.on('box').at(-1), 'the new instance');
+    site.report('box', [{ ...failure(id, site.nowMs, 9, 'FAILED'), exitCode: 1 }]);
+    tree.nodes.set(site, 'works');
+    tree.pass(3 * MINUTE_MS);
+  }
+
+  test('a second bad release replaces the first one in the alert, and is notified', () => {
+    const { root, sites, tree } = shops('ulm');
+    for (const V of ['2', '3'])
+      failRelease(tree, must(sites[0], 'ulm'), web({ replicas: 'per-site', env: { V } }, 'pos'));
+    expect(alertsOf(root)).toEqual([expect.stringContaining('version 3 was rolled back')]);
+    expect(receive(root).flatMap(({ changes }) => changes)).toMatchObject([
+      { state: 'firing', reason: expect.stringMatching(/^version 2 /) },
+      { state: 'updated', reason: expect.stringMatching(/^version 3 /) },
+    ]);
+  });
+
+  test('the alert of a member ends when a release of another member fails', () => {
+    const { root, sites, tree } = shops('ulm');
+    const member = (V: string) => ({ replicas: 'per-site', env: { V } });
+    const release = (a: string, b: string) =>
+      applicationRequest('shop', { a: member(a), b: member(b) });
+    root.request(release('1', '1'));
+    tree.pass(MINUTE_MS);
+    failRelease(tree, must(sites[0], 'ulm'), release('2', '1'));
+    failRelease(tree, must(sites[0], 'ulm'), release('1', '2'));
+    expect(alertsOf(root)).toEqual([expect.stringMatching(/shop-b .*version 3 was rolled back/)]);
+  });
+
+  test('another cause shows within minutes and a figure within an hour, without a notification', () => {
+    const root = new TestOrchestrator();
+    root.node('box');
+    root.request(web());
+    subscribe(root);
+    root.pass(2_000, 'box');
+    const failFor = (minutes: number, reason: string) => {
+      root.report('box', [reportOf(must(root.on('box')[0], 'an instance'), 'FAILED', reason)]);
+      root.pass(minutes * MINUTE_MS, 'box');
+      return alertsOf(root).join();
+    };
+    expect(failFor(2, 'no image')).toContain('no image');
+    expect(failFor(2, 'stalled at 900Ki')).toContain('stalled at 900Ki');
+    expect(failFor(10, 'stalled at 1.5Mi')).toContain('stalled at 900Ki');
+    expect(failFor(55, 'stalled at 2Mi')).toContain('stalled at 2Mi');
+    expect(textsOf(root).filter((text) => text.includes('web'))).toHaveLength(1);
+  });
 });

@@ -4,6 +4,8 @@
  *
  *  - alerts/unknown-is-not-resolved: An alert keeps firing for a site that is offline, and while a
  *    new leader waits for its children to report. A revoked child will not report again.
+ *  - alerts/current-reason: The reason of a firing alert follows its cause, but only another
+ *    release is worth a notification.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -31,8 +33,10 @@ const RECOVERY_MS = 60_000;
 const REPORTED_RECOVERY_MS = 15_000;
 /** The time that children get to connect to a new leader and report. */
 const WARM_UP_MS = 120_000;
-/** The minimum time between two changes to the sites of an alert. */
+/** The minimum time between two changes to the sites or the reason of an alert. */
 const UPDATE_MS = 60_000;
+/** The same if only figures differ, because each change is written and sent to the parent. */
+const FIGURES_MS = 3_600_000;
 /** A longer gap between two checks is a suspended process or a clock that was set. */
 const STEP_MS_MAX = 10_000;
 
@@ -178,11 +182,17 @@ export class ProblemTracker {
     if (firing && sources.length > 0 && this.#observedMs - changedMs < UPDATE_MS) return null;
     const kept = budget.admit(subject, sources, before);
     if (kept.length === 0) return firing ? { do: 'clear', problem: idOf(subject) } : null;
-    if (isEqual(kept, firing?.sources)) return null;
     const [first = OWN_SOURCE] = kept;
     const earlier = firing?.sources[0] === first ? firing.reason : '';
     const reason = reportedReason(present.get(first)?.reason || earlier);
-    return { do: 'raise', problem: { ...subject, sources: kept, reason, sinceMs } };
+    const problem = { ...subject, sources: kept, reason, sinceMs };
+    if (!firing) return { do: 'raise', problem };
+    const release = findReleaseIn(reason);
+    if (release && release !== findReleaseIn(firing.reason))
+      return { do: 'raise', problem, hasNewRelease: true };
+    const compared = this.#observedMs - changedMs < FIGURES_MS ? withoutFigures : String;
+    const isSame = isEqual(kept, firing.sources) && compared(reason) === compared(firing.reason);
+    return isSame ? null : { do: 'raise', problem };
   }
 
   /** Whether the subject is a service of this orchestrator that does not exist, or no longer. */
@@ -207,4 +217,13 @@ export class ProblemTracker {
     if (type === 'TaskFailed' || type === 'Declared') return true; // these rest on the log alone
     return healthyMs >= RECOVERY_MS && !(isFiring && this.#observedMs < WARM_UP_MS);
   }
+}
+
+/** A cluster reports only the text of its alert. */
+function findReleaseIn(reason: string): string | undefined {
+  return /\bversion \d+\b/.exec(reason)?.[0];
+}
+
+function withoutFigures(reason: string): string {
+  return reason.replaceAll(/\d[\w.]*/g, '');
 }

@@ -15,7 +15,8 @@ import { offlineForMs } from '../../../core/orchestrator/children/failure-detect
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { findRevisionOf } from '../../../releases/core/numbers.ts';
+import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
+import { findRevisionOf, releaseOf } from '../../../releases/core/numbers.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
 import { haltsOnFailure } from '../../../services/applications/core/trials.ts';
 import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
@@ -197,7 +198,8 @@ function findFailedUpdate(
   const skipped = owner === 'user' ? explainSkippedSites(state, service) : '';
   // Such a service is often down too, and that alert comes first (alerts/one-per-outage).
   if (halt !== '' || skipped !== '') {
-    const reason = halt === '' ? `the rollout ${skipped}` : `the rollout is halted: ${halt}`;
+    const halted = `the rollout is halted at version ${releaseOf(state, service)}: ${halt}`;
+    const reason = halt === '' ? `the rollout ${skipped}` : halted;
     return { type, delayMs: isDown ? Infinity : 2 * DOWN_MS, reason };
   }
   const failed = versions?.findLast(({ outcome }) => outcome === 'failed');
@@ -211,7 +213,10 @@ function findFailedUpdate(
   // The rollback lies in the future if the clock was ahead at the time.
   const isRecent =
     current?.cause === 'failure' && Math.abs(nowMs - current.createdAtMs) < ROLLBACK_SHOWN_MS;
-  return owner === 'user' && isRecent ? rolledBack(0) : null;
+  // A later release of the application may have changed only other members.
+  const releasedAtMs = entriesOf(state, subjectOf(service)).at(-1)?.createdAtMs ?? 0;
+  const isShown = isRecent && releasedAtMs <= current.createdAtMs;
+  return owner === 'user' && isShown ? rolledBack(0) : null;
 }
 
 function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): Symptom[] {
