@@ -149,7 +149,7 @@ export class Agent {
     return this.#locks;
   }
 
-  get migrated(): Pick<MigratedData, 'releasesOf'> {
+  get migrated(): Pick<MigratedData, 'findByVolumes' | 'mergeImport' | 'releasesOf'> {
     return this.#desired.migrated;
   }
 

@@ -160,7 +160,7 @@ export type AgentInput =
   | ({ readonly type: 'lockRequested' } & LockRequest)
   | { readonly type: 'rebootChanged'; readonly phase: RebootPhase }
   | { readonly type: 'holdsChanged'; readonly holds: readonly VolumeHold[] }
-  /** A restore or an import replaces the data. `releases` is what its snapshot has recorded. */
+  /** A restore, an import or a move replaces the data. `releases` is the new data's record. */
   | {
       readonly type: 'dataReplaced';
       readonly application: string;

@@ -461,6 +461,18 @@ describe('volumes/no-earlier-migration', () => {
     expect(run(node, step('migrate-4', 1, {}))).toBe(false);
   });
 
+  test('volumes/no-unearned-skip: an import counts only what the other volumes have had too', () => {
+    const node = migrate();
+    const { migrated } = node.core;
+    const own = migrated.findByVolumes([VOLUME.name]).flatMap(({ releases }) => releases);
+    const later = own.map((one) => ({ ...one, release: 3, completed: [...one.completed, 7] }));
+    const earlier = own.map((one) => ({ ...one, release: 1 }));
+    expect(own).toMatchObject([{ release: 2, completed: { length: 1 } }]);
+    expect(migrated.mergeImport('shop', VOLUME.name, later)).toEqual(later);
+    expect(migrated.mergeImport('shop', 'app/uploads', later)).toEqual([{ ...own[0], release: 3 }]);
+    expect(migrated.mergeImport('shop', 'app/uploads', earlier)).toEqual(own);
+  });
+
   test('the earlier program runs on a new volume', () => {
     const node = migrate();
     node.step({ type: 'volumesChanged', reports: [{ ...VOLUME, id: 'fedcba9876543210' }] });

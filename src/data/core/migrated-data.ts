@@ -1,6 +1,6 @@
 /**
- * The newest release that has migrated the data of each application on a node (ADR 0151). Snapshots
- * include this record, so it returns with older data and reaches a replacement box.
+ * The newest release that has migrated the data of each application on a node (ADR 0151).
+ * Snapshots, exports and moves include this record, so it follows the data wherever that goes.
  *
  * Invariants:
  *  - volumes/no-earlier-migration: A migration does not run again on data that a later release has
@@ -49,6 +49,30 @@ export class MigratedData {
 
   releasesOf(application: string): readonly DataRelease[] {
     return this.#applications.get(application)?.releases ?? [];
+  }
+
+  /** The records that are about any of these volumes. */
+  findByVolumes(names: readonly string[]): MigratedApplication[] {
+    const isNamed = (key: string) => names.includes(nameIn(key));
+    return [...this.#applications.values()].filter(({ volumes }) => volumes.some(isNamed));
+  }
+
+  /**
+   * The record after one volume is replaced with data that has the record `imported`. A migration
+   * may have changed any volume, so it has to have completed on the remaining ones too.
+   */
+  mergeImport(
+    application: string,
+    volume: string,
+    imported: readonly DataRelease[],
+  ): DataRelease[] {
+    const { releases = [], volumes = [] } = this.#applications.get(application) ?? {};
+    const remaining = volumes.some((key) => nameIn(key) !== volume) ? releases : [];
+    return imported.map((one) => {
+      const other = remaining.find(({ service }) => service === one.service) ?? one;
+      const completed = one.completed.filter((program) => other.completed.includes(program));
+      return { ...(other.release > one.release ? other : one), completed };
+    });
   }
 
   /** Call this when the application's data is replaced, with the record of the new data. */
@@ -120,6 +144,10 @@ export class MigratedData {
     this.#hasChanged ||= !isEqual(record, this.#applications.get(record.application));
     this.#applications.set(record.application, record);
   }
+}
+
+function nameIn(volumeKey: string): string {
+  return volumeKey.split(' ', 1)[0] ?? '';
 }
 
 function applicationOf(assignment: Assignment): string {

@@ -86,7 +86,7 @@ export function simulateMoveSteps(world: ShopWorld, own: Box, clock: Clock): Mov
         throw new CodedError('unavailable', child);
       return send(order, signal, (moves) => {
         if (step === 'stop') void sendHeartbeats(order, moves, signal);
-        return moves.run(step as ControlStep, data);
+        return moves.run(step as ControlStep, order);
       });
     },
     async connect([source, target], _sent, signal) {

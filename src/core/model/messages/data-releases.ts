@@ -1,10 +1,10 @@
-/** What the data of an application records about its migrations, on its node and in snapshots. */
+/** What the data of an application records about its migrations, wherever it is stored. */
 import * as z from 'zod/mini';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { fullNameSchema } from '../names.ts';
 
-const dataReleaseSchema = z.strictObject({
+export const dataReleaseSchema = z.strictObject({
   /** The migration. */
   service: fullNameSchema,
   /** The newest release in which it has run on the data, successfully or not. */

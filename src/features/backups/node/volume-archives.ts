@@ -1,11 +1,17 @@
 /** Reads and writes the files of a volume with tar, whatever the state of its service. */
+
 import { once } from 'node:events';
 import { chmod, mkdir } from 'node:fs/promises';
 import { basename, dirname, join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { runInSandbox, startInSandbox } from '../../../adapters/native/linux/data-sandbox.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import {
+  type DataRelease,
+  dataReleasesSchema,
+} from '../../../core/model/messages/data-releases.ts';
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES, VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
@@ -17,12 +23,15 @@ import type { LocalApplication } from './application.ts';
 import type { RunningJob } from './job.ts';
 import { replaceData, waitUntilReady } from './restore.ts';
 
-/** `$1` is a folder, and `$2` an entry of it. tar exits with 1 if a file changed meanwhile. */
+/**
+ * `$1` is a folder, `$2` an entry of it, and `$3` the comment of an export. tar exits with 1 if a
+ * file changed meanwhile.
+ */
 const READERS: Readonly<Record<FilesQuery['format'], string>> = {
   list: 'cd "$1"; ls -lAnb --time-style=long-iso -- "$2"',
   tar: 'tar -c --format=pax --numeric-owner --hard-dereference --no-unquote -C "$1" -- "$2" || [ $? = 1 ]',
   export:
-    'tar -c --format=pax --numeric-owner --sparse --xattrs --no-unquote -C "$1" -- "$2" || [ $? = 1 ]',
+    'tar -c --format=pax --pax-option="comment=$3" --numeric-owner --sparse --xattrs --no-unquote -C "$1" -- "$2" || [ $? = 1 ]',
 };
 
 /** The copies belong to the owner of the folder that they are placed in. */
@@ -36,6 +45,12 @@ sync -f /volume`;
 /** A tar archive ends with two blocks of zeros. */
 const END_OF_ARCHIVE = Buffer.alloc(1024);
 
+/** The record of migrations is a comment in the global pax header, which other programs ignore. */
+const RELEASES_COMMENT = /^\d+ comment=tendril:([\w-]+)\n/;
+const TAR_BLOCK_BYTES = 512;
+/** Enough for the largest record. */
+const HEAD_BYTES = 32_768;
+
 /** Resolves with the compressed output. The stream fails if the program does. */
 export async function readVolumeFiles(
   agent: AgentDriver,
@@ -48,7 +63,9 @@ export async function readVolumeFiles(
   if ((await runInSandbox({ command: test, mounts, signal })) === '')
     throw new CodedError('not_found', `${path} in the volume`);
   const entry = full === '/volume' ? [full, '.'] : [dirname(full), basename(full)];
-  const command = ['sh', '-ec', READERS[format], 'sh', ...entry];
+  const { releases = [] } = agent.core.migrated.findByVolumes([name])[0] ?? {};
+  const comment = `tendril:${Buffer.from(JSON.stringify(releases)).toString('base64url')}`;
+  const command = ['sh', '-ec', READERS[format], 'sh', ...entry, comment];
   const { exit, stdout } = startInSandbox({ command, mounts, signal });
   const gzip = stdout.pipe(createGzip({ level: 1 }), { end: false });
   gzip.on('error', () => undefined); // the reader may already be gone
@@ -66,11 +83,21 @@ export async function importVolume(
   { discardsCurrent = false }: Extract<JobAction, { type: 'import' }>,
   job: RunningJob,
 ): Promise<void> {
-  await application.components.agent.volumes.files.withDraft(application.name, async (draft) => {
-    await receive(application, join(draft, draftPathOf(volume)), job);
-    await replaceData(application, { volumes: [volume], hostFolders: [] }, discardsCurrent, job);
+  const { core, volumes } = application.components.agent;
+  await volumes.files.withDraft(application.name, async (draft) => {
+    const { head } = await receive(application, join(draft, draftPathOf(volume)), job);
+    const releases = core.migrated.mergeImport(application.name, volume, readReleases(head));
+    const plan = { volumes: [volume], hostFolders: [], releases };
+    await replaceData(application, plan, discardsCurrent, job);
   });
   await waitUntilReady(application, job);
+}
+
+/** Empty for an archive that is not an export. */
+function readReleases(head: Buffer): DataRelease[] {
+  const [, encoded = ''] = RELEASES_COMMENT.exec(head.toString('latin1', TAR_BLOCK_BYTES)) ?? [];
+  const json = Buffer.from(encoded, 'base64url').toString();
+  return dataReleasesSchema.safeParse(parseJson(json)).data ?? [];
 }
 
 /** Stops the application for the copy, because a program may overwrite its files when it exits. */
@@ -92,7 +119,7 @@ export async function copyIntoVolume(
   const source = join(await locateVolume(agent, volume), ...parts.slice(0, depth));
   const target = posix.join('/volume', ...parts.slice(depth), path.endsWith('/') ? '/' : '');
   await agent.volumes.files.withDraft(application.name, async (draft) => {
-    await requireSpace(source, await receive(application, draft, job));
+    await requireSpace(source, (await receive(application, draft, job)).bytes);
     job.step('stopping the application');
     const reason = 'stopped while files are copied into its volume';
     const hold = { application: application.name, volumes: [volume], hostFolders: [], reason };
@@ -109,18 +136,19 @@ export async function copyIntoVolume(
   });
 }
 
-/** Unpacks the job's input into `folder`, and resolves with the size of the archive. */
+/** Unpacks the job's input into `folder`, and resolves with the archive's size and beginning. */
 async function receive(
   { components }: LocalApplication,
   folder: string,
   job: RunningJob,
-): Promise<number> {
+): Promise<{ readonly bytes: number; readonly head: Buffer }> {
   job.step('receiving the archive');
   await mkdir(folder, { recursive: true });
   await chmod(folder, 0o777); // as a new volume, unless the archive has an entry for the folder
-  let [bytes, tail] = [0, Buffer.alloc(0)];
+  let [bytes, head, tail] = [0, Buffer.alloc(0), Buffer.alloc(0)];
   async function* count() {
     for await (const chunk of job.openInput()) {
+      if (bytes < HEAD_BYTES) head = Buffer.concat([head, chunk]).subarray(0, HEAD_BYTES);
       bytes += chunk.length;
       tail = Buffer.concat([tail, chunk.subarray(-1024)]).subarray(-1024);
       yield chunk;
@@ -140,7 +168,7 @@ async function receive(
   // tar accepts an archive that was cut off between two files.
   if (!tail.equals(END_OF_ARCHIVE))
     throw new CodedError('invalid_request', 'the file is not a complete tar archive');
-  return bytes;
+  return { bytes, head };
 }
 
 async function locateVolume(agent: AgentDriver, volume: string): Promise<string> {

@@ -1,7 +1,9 @@
 /** What users see of a move, and the steps that its coordinator sends to nodes. */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { dataReleaseSchema } from '../../../core/model/messages/data-releases.ts';
 import { pathSchema } from '../../../core/model/spec/paths.ts';
 import { VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
 import { moveLimits } from './limits.ts';
@@ -40,6 +42,13 @@ export const movedDataSchema = z.object({
 });
 export type MovedData = z.output<typeof movedDataSchema>;
 
+/** What the data records about its migrations. `application` has no level, which may differ. */
+const releasesSchema = z.optional(
+  z
+    .array(z.object({ application: boundedString(200), record: dataReleaseSchema }))
+    .check(maxItems(limits.dataReleases)),
+);
+
 export const moveOrderSchema = z.object({
   data: movedDataSchema,
   /** The path from the receiver to the node. Empty at the node itself. */
@@ -60,6 +69,8 @@ export const moveOrderSchema = z.object({
   ]),
   isLastPass: z.optional(z.boolean()),
   isCompressed: z.optional(z.boolean()),
+  /** For `install`: those of the response to `stop`. */
+  releases: releasesSchema,
 });
 export type MoveOrder = z.output<typeof moveOrderSchema>;
 
@@ -72,5 +83,6 @@ export const stepResponseSchema = z.object({
   error: z.optional(z.object({ message: z.string(), isTransient: z.boolean() })),
   /** Whether the node has a marked copy after the step. */
   isMarked: z.optional(z.boolean()),
+  releases: releasesSchema,
 });
 export type StepResponse = z.output<typeof stepResponseSchema>;

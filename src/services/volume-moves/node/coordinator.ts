@@ -201,9 +201,9 @@ class MoveRun {
     this.#progressAtMs = clock.elapsedMs();
     await this.#advance({ do: 'switch' });
     if (move.phase !== 'switching') return;
-    await steps.call(this.#orderFor('source', 'stop'), signal);
+    const { releases } = await steps.call(this.#orderFor('source', 'stop'), signal);
     await this.#copy(true, signal);
-    await steps.call(this.#orderFor('target', 'install'), signal);
+    await steps.call({ ...this.#orderFor('target', 'install'), releases }, signal);
     const findUnreported = () =>
       hasVolumesAt(this.#context.state, move, move.to) ? null : 'no report';
     await this.#waitWhile(findUnreported, moveLimits.silenceMs, signal);

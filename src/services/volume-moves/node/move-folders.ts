@@ -10,7 +10,7 @@ import { withoutNested } from '../core/group.ts';
 import type { MovedData } from '../core/schema.ts';
 
 export interface MoveHost {
-  readonly agent: Pick<AgentDriver, 'core' | 'holds' | 'volumes'>;
+  readonly agent: Pick<AgentDriver, 'core' | 'holds' | 'noteData' | 'volumes'>;
   /** The node's data directory. */
   readonly directory: string;
 }

@@ -6,10 +6,13 @@
  *    copy until the coordinator or an operator removes the lock.
  *  - moves/delete-only-marked: A move deletes only what it has locked or installed on this node.
  */
+
 import * as z from 'zod/mini';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { unreachable } from '../../../core/base/assert.ts';
+import { splitLevel } from '../../../core/base/ids.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { Logger } from '../../../ports/logger.ts';
@@ -19,6 +22,7 @@ import { MARKS_DOCUMENT } from '../core/names.ts';
 import {
   type ControlStep,
   type MovedData,
+  type MoveOrder,
   movedDataSchema,
   type StepResponse,
 } from '../core/schema.ts';
@@ -61,9 +65,11 @@ export class NodeMoves {
     }
   }
 
-  async run(step: ControlStep, data: MovedData): Promise<StepResponse> {
+  async run(step: ControlStep, { data, releases }: MoveOrder): Promise<StepResponse> {
     await this.#run(step, data);
-    return { isMarked: this.#marks.has(data.id) };
+    if (step === 'install') this.#noteReleases(data, releases);
+    const own = step === 'stop' ? this.#listReleases(data) : undefined;
+    return { isMarked: this.#marks.has(data.id), releases: own };
   }
 
   async stop(): Promise<void> {
@@ -104,6 +110,24 @@ export class NodeMoves {
     }
   }
 
+  #listReleases(data: MovedData): MoveOrder['releases'] {
+    return this.#components.agent.core.migrated
+      .findByVolumes(listVolumes(data))
+      .flatMap(({ application, releases }) =>
+        releases.map((record) => ({ application: splitLevel(application).name, record })),
+      )
+      .slice(0, limits.dataReleases);
+  }
+
+  #noteReleases({ owners }: MovedData, moved: MoveOrder['releases'] = []): void {
+    const { level } = splitLevel(owners[0] ?? '');
+    for (const [name, own] of Map.groupBy(moved, (one) => one.application)) {
+      const application = level === 0 ? name : `${name}.${level}`;
+      const releases = own.map(({ record }) => record);
+      this.#components.agent.noteData({ type: 'dataReplaced', application, releases });
+    }
+  }
+
   async #end(transfer: NodeTransfer, data: MovedData): Promise<void> {
     const { agent, drafts } = this.#components;
     await transfer.end();
@@ -117,9 +141,7 @@ export class NodeMoves {
     const { agent, drafts } = this.#components;
     const mark = this.#marks.get(id);
     if (!mark) return;
-    const { hostFolders, owners, volumes } = mark.data;
-    const records = hostFolders.length > 0 ? owners.map((one) => `${one}/${HOST_FOLDERS}`) : [];
-    for (const volume of [...volumes, ...records]) {
+    for (const volume of listVolumes(mark.data)) {
       const [owner = '', name = ''] = volume.split('/');
       await agent.volumes.remove(owner, name);
     }
@@ -152,4 +174,10 @@ export class NodeMoves {
     const release = mark.side === 'source' ? holds.keep(holdOf(mark.data, LOCKED)) : () => {};
     this.#marks.set(mark.data.id, { ...mark, release });
   }
+}
+
+/** Includes the records of the host folders. */
+function listVolumes({ hostFolders, owners, volumes }: MovedData): string[] {
+  const records = hostFolders.length > 0 ? owners.map((one) => `${one}/${HOST_FOLDERS}`) : [];
+  return [...volumes, ...records];
 }

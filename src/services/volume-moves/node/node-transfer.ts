@@ -21,7 +21,7 @@ export interface MoveDrafts {
 }
 
 export interface NodeTransferComponents {
-  readonly agent: Pick<AgentDriver, 'holds' | 'volumes'>;
+  readonly agent: Pick<AgentDriver, 'core' | 'holds' | 'noteData' | 'volumes'>;
   readonly clock: Clock;
   readonly drafts: MoveDrafts;
 }

@@ -56,7 +56,7 @@ export class StepServer {
       }
       if (step === 'stop')
         stream.on('data', () => transfer.noteHeartbeat()).once('close', () => void transfer.end());
-      stream.resume().write(formatStepResponse(await this.moves.run(step, data)));
+      stream.resume().write(formatStepResponse(await this.moves.run(step, order)));
       if (step !== 'stop') stream.end();
     } catch (cause) {
       const message = reportedReason(describeStepError(cause));
