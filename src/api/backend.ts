@@ -43,6 +43,8 @@ export interface InstanceImpact {
   readonly replaced: readonly string[];
   readonly signalled: readonly string[];
   readonly rewritten: readonly string[];
+  /** The configs that a rollback has restored in a service, which its manifest does not show. */
+  readonly restored?: { readonly before: object; readonly after: object } | undefined;
 }
 
 export interface Backend {
@@ -58,8 +60,12 @@ export interface Backend {
    * Returns the declared spec in the form that users may see, for comparison with the current view.
    */
   preview(kind: ResourceKind, declaration: Declaration): unknown;
-  /** What applying this would do to running instances. */
-  impactOf(kind: ResourceKind, declaration: Declaration): InstanceImpact;
+  /** What applying this would do to running instances. For `earlier`, see `precheck`. */
+  impactOf(
+    kind: ResourceKind,
+    declaration: Declaration,
+    earlier?: readonly ResourceRequest[],
+  ): InstanceImpact;
   /** A warning that the user should see before this is applied, or null. */
   warningFor(kind: ResourceKind, declaration: Declaration): string | null;
   services(): readonly ServiceView[];

@@ -13,6 +13,7 @@ import type { ServiceRecord, VersionRecord } from '../core/orchestrator/state/re
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import {
   entriesOf,
+  findHistory,
   type Generations,
   type HistoryEntry,
   nextNumberIn,
@@ -95,6 +96,10 @@ export class ReleaseReplay {
       const service = request.kind === 'Service' && state.services.get(request.name);
       if (service) this.#listVersions(service);
     }
+    // Applying an unchanged service kept the configs that a rollback had restored.
+    const history =
+      request.type === 'applyService' && findHistory(state, `service/${request.name}`);
+    if (history) history.entries = history.entries.map((one) => ({ ...one, cause: 'apply' }));
     if (request.type !== 'rollbackService' && request.type !== 'rollbackApplication')
       return apply(state, logged);
     const { name } = request;

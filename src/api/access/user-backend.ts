@@ -190,14 +190,17 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.#reading(kind, declaration.name).preview(kind, declaration);
   }
 
-  impactOf(kind: ResourceKind, declaration: Declaration) {
-    const impact = this.#writing(kind, declaration.name).impactOf(kind, declaration);
+  impactOf(kind: ResourceKind, declaration: Declaration, earlier?: readonly ResourceRequest[]) {
+    const impact = this.#writing(kind, declaration.name).impactOf(kind, declaration, earlier);
     const visible = (ids: readonly string[]) =>
       ids.filter((id) => seesInstance(this.principal, id));
     return {
       replaced: visible(impact.replaced),
       signalled: visible(impact.signalled),
       rewritten: visible(impact.rewritten),
+      restored: this.may('configs.read', scopeOfName(declaration.name))
+        ? impact.restored
+        : undefined,
     };
   }
 

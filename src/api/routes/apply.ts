@@ -259,14 +259,21 @@ function difference(
     view === null ||
     ('isDeleted' in view && view.isDeleted === true) ||
     ('isDeclared' in view && view.isDeclared === false);
-  const before = isAbsent ? null : { labels: view.labels, spec: view.spec };
+  const { replaced, restored, rewritten, signalled } = backend.impactOf(
+    kind,
+    declaration,
+    contents,
+  );
+  const merge = (own: unknown, more?: object) => (more ? Object.assign({}, own, more) : own);
+  const before = isAbsent
+    ? null
+    : { labels: view.labels, spec: merge(view.spec, restored?.before) };
   const shown = backend.preview(kind, declaration);
   const after = {
     labels: metadata.labels,
-    spec: withRelativeNames(kind.kind, shown, namespaceOf(metadata.name)),
+    spec: merge(withRelativeNames(kind.kind, shown, namespaceOf(metadata.name)), restored?.after),
   };
   const effect = before === null ? 'created' : isEqual(before, after) ? 'unchanged' : 'changed';
-  const { replaced, rewritten, signalled } = backend.impactOf(kind, declaration);
   return {
     ...result,
     effect,

@@ -146,6 +146,12 @@ export interface ResourceKind<
   writtenSpec?(spec: Spec): unknown;
   /** What applying this would do to running instances. */
   impact(declaration: Declaration<Stored>, context: ViewContext): readonly Impact[];
+  /** The fields that a rollback has filled in, now and after `earlier` and this are applied. */
+  compareRestored?(
+    declaration: Declaration<Stored>,
+    context: ViewContext,
+    earlier: readonly ResourceRequest[],
+  ): { readonly before: object; readonly after: object } | undefined;
   /** A warning to show before the declaration is applied, or null if there is none. */
   warning?(declaration: Declaration<Stored>, context: ViewContext): string | null;
 }

@@ -131,7 +131,7 @@ export class OrchestratorBackend {
     return kind.preview ? kind.preview(declaration, this.#context()) : declaration.spec;
   }
 
-  impactOf(kind: ResourceKind, declaration: Declaration) {
+  impactOf(kind: ResourceKind, declaration: Declaration, earlier: readonly ResourceRequest[] = []) {
     const impact = kind.impact(declaration, this.#context());
     const instancesThatAre = (wanted: Impact['instances']): readonly string[] =>
       impact
@@ -142,6 +142,7 @@ export class OrchestratorBackend {
       replaced: instancesThatAre('replaced'),
       signalled: instancesThatAre('signalled'),
       rewritten: instancesThatAre('rewritten'),
+      restored: kind.compareRestored?.(declaration, this.#context(), earlier),
     };
   }
 

@@ -5,12 +5,17 @@
  */
 
 import { must } from '../../core/base/assert.ts';
+import { isEqual } from '../../core/base/equal.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { readSpec, writeSpec } from '../../core/model/spec/stored-spec.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { type Contents, withContents } from '../../services/reconcile/core/contents.ts';
+import {
+  type Contents,
+  previewContents,
+  withContents,
+} from '../../services/reconcile/core/contents.ts';
 import type { StoredMember } from './history.ts';
 import { entriesOf, storeEntries, subjectOf } from './history.ts';
 
@@ -78,4 +83,22 @@ export function renderLoneRelease(
   const spec = withContents(state, { ...declared, configs: [], env, files }, namespaceOf(name));
   const siteTable = spec.siteTable && { siteTable: { ...spec.siteTable, configVariables } };
   return { spec: { ...spec, blobs, ...siteTable }, declared };
+}
+
+/**
+ * The contents that a rollback has restored, and those that the service gets if it is applied as
+ * `declared`. Undefined unless a rollback is in force and they differ.
+ */
+export function compareRestoredContents(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  declared: ServiceSpec,
+  resources: Contents = state,
+) {
+  const { cause = 'apply' } = entriesOf(state, subjectOf(service)).at(-1) ?? {};
+  if (cause === 'apply' || service.application !== undefined) return undefined;
+  const pick = ({ blobs, env, files }: ServiceSpec) => ({ env, files, ...(blobs && { blobs }) });
+  const before = pick(must(service.specs.get(service.generation), 'current spec'));
+  const after = pick(previewContents(resources, declared, namespaceOf(service.key)));
+  return isEqual(before, after) ? undefined : { before, after };
 }

@@ -3,9 +3,11 @@
  * (core/orchestrator).
  */
 
+import { compareRestoredContents } from '../../../releases/core/lone-services.ts';
 import { previewContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
+import { resourcesAfter } from '../../../services/values/core/resolver.ts';
 import { warnOfLackingSites } from '../../../services/values/core/skipped-sites.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { sinceOfSpec } from '../../model/protocol-version.ts';
@@ -41,6 +43,13 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   impact({ name, spec }, { state }) {
     const service = findOwnService(state, name);
     return service ? impactOnService(service, previewContents(state, spec, namespaceOf(name))) : [];
+  },
+  compareRestored({ name, spec }, { state }, earlier) {
+    const service = findOwnService(state, name);
+    const changes = earlier.map((record) => ({ kind: record.kind, name: record.name, record }));
+    return (
+      service && compareRestoredContents(state, service, spec, resourcesAfter(state, ...changes))
+    );
   },
   warning(declaration, context) {
     const isUpdate = serviceKind

@@ -42,6 +42,7 @@ import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
 import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
 import { forgetHistory } from '../../../releases/core/history.ts';
+import { compareRestoredContents } from '../../../releases/core/lone-services.ts';
 import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
 import { explainExcessPorts } from '../../connections/core/port-admission.ts';
@@ -107,7 +108,9 @@ export const storeService: RequestHandler<'applyService'> = (state, request, cha
   }
   const declared = service.declared ?? must(service.specs.get(service.generation), 'present spec');
   const scaled = service.replicas !== replicas;
-  const isSame = isEqual({ ...declared, replicas: 0 }, { ...spec, replicas: 0 });
+  const isSame =
+    isEqual({ ...declared, replicas: 0 }, { ...spec, replicas: 0 }) &&
+    !compareRestoredContents(state, service, spec);
   if (isSame && !scaled && isEqual(service.labels, labels))
     return ok({ effect: 'unchanged', name });
   takeVolumes(state, name, spec);
