@@ -79,12 +79,26 @@ test('--wait succeeds without an offline site, and names it', async () => {
 
 test('--wait fails at once when the rollout has halted', async () => {
   const halted = 'ulm rolled back version 2: exited with code 1';
-  rig.backend.putService(serviceView({ phase: 'DEGRADED', halted, application: 'shop' }));
+  rig.backend.putService(
+    serviceView({ phase: 'DEGRADED', halted, application: 'shop', rollbackTo: 1 }),
+  );
   const { code, stderr } = await rig.run('scale web 2 --wait');
   expect([code, stderr]).toEqual([1, expect.stringContaining(halted)]);
-  expect(stderr).toContain('\n    tendril rollback app/shop ');
+  expect(stderr).toContain('\n    tendril rollback app/shop --to 1 ');
   expect(stderr).not.toMatch(/.{81}/);
 });
+
+test.for([
+  ['user', ['rollout status', 'rollout resume']],
+  ['parent', ['history']],
+] as const)(
+  'a halt without an earlier release suggests no rollback (%s)',
+  async ([owner, named]) => {
+    rig.backend.putService(serviceView({ phase: 'DEGRADED', halted: 'it crashed', owner }));
+    const { stderr } = await rig.run('restart web --wait');
+    expect(stderr.match(/(?<=tendril ).*(?= service\/web)/g)).toEqual(named);
+  },
+);
 
 test('--wait succeeds for a completed service, and fails at once for one that has given up', async () => {
   rig.backend.putService(serviceView({ phase: 'COMPLETED', wanted: 1, running: 1 }));

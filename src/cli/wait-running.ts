@@ -229,6 +229,7 @@ function throwSuperseded(
   for (const name of names) {
     const [first, last] = [atStart.get(name), services.get(name)];
     if (!first || !last || runs(first) || first.generation === last.generation) continue;
+    if (last.isHeld) continue; // its spec is that of the release that waits
     if (isSameProgram(first.spec, last.spec)) continue; // a restart, or other values
     const what = `a later version of service/${name} replaced this one during the wait`;
     throw new HintedError('conflict', what, [], `See its versions: tendril history ${name}`);
@@ -247,12 +248,16 @@ function throwHalted(
   const first = names.map((name) => services.get(name)).find((one) => one?.halted);
   if (!first) return;
   const target = first.application ? `app/${first.application}` : `service/${first.name}`;
-  const hint = [
+  const { owner, rollbackTo } = first;
+  const steps = [
     'Apply a corrected version, or run one of these:',
     `${program} rollout status ${target}   # see each site`,
-    `${program} rollback ${target}         # return all sites`,
+    ...(rollbackTo ? [`${program} rollback ${target} --to ${rollbackTo}  # return all sites`] : []),
     `${program} rollout resume ${target}   # continue despite the failures`,
-  ].join('\n    ');
+  ];
+  // Only the orchestrator that declares a service has its rollout.
+  const hint =
+    owner === 'user' ? steps.join('\n    ') : `See its versions: ${program} history ${target}`;
   throw new HintedError('rollout_halted', `service/${first.name}`, details, hint);
 }
 
@@ -269,6 +274,7 @@ function runs(service: ServiceView | undefined): boolean {
   if (!service) return false;
   if (service.isCanaryReady || service.phase === 'STOPPED') return true; // the next step is the user's
   if (service.skipped) return true; // the remaining sites catch up when they return
+  if (service.isHeld) return true; // no command at the site waits for the parent's next release
   const settled =
     service.phase === 'RUNNING' ||
     service.phase === 'COMPLETED' ||
@@ -308,8 +314,11 @@ class ReadySince {
     const running = instancesOf(service.name, instances).flatMap(
       ({ id }) => this.#runs.get(id) ?? [],
     );
-    if (running.length < service.wanted - (service.skipped?.count ?? 0))
-      return Number.POSITIVE_INFINITY;
+    // A held release may want more instances than the active one has.
+    const wanted = service.isHeld
+      ? service.running
+      : service.wanted - (service.skipped?.count ?? 0);
+    if (running.length < wanted) return Number.POSITIVE_INFINITY;
     const oldestMs = performance.now() - STABLE_AFTER_MS;
     return Math.max(0, ...running.map(({ sinceMs }) => Math.ceil(sinceMs - oldestMs)));
   }

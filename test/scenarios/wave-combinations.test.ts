@@ -1,9 +1,11 @@
 /** Waves together with rollbacks, values, pins, ports and offline sites, in virtual time. */
+
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { parentKey } from '../../src/core/base/parent-key.ts';
 import { findCertainVersion } from '../../src/core/model/rollouts/view-schema.ts';
 import { web } from '../../src/core/orchestrator/testing/site.ts';
+import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { closeWindows, SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };
@@ -72,9 +74,15 @@ describe('a rollback', () => {
     fleet.own = { till: { env: { VERSION: '3' } } };
     await fleet.release('2');
     const request = { type: 'rollbackApplication', name: parentKey('shop', 1) } as const;
-    await fleet.world.submit(fleet.world.orchestrator('b'), request);
+    const site = fleet.world.orchestrator('b');
+    const isHeld = () => {
+      const context = must(site.driver, 'b').core.viewContext(site.clock.nowMs());
+      return [...context.state.services.values()].some((one) => serviceView(one, context).isHeld);
+    };
+    await fleet.world.submit(site, request);
+    expect(isHeld()).toBe(false); // `rollback --wait` ends with this
     await fleet.run(30);
-    expect(fleet.running()).toContain('b:11');
+    expect([fleet.running(), isHeld()]).toEqual([expect.stringContaining('b:11'), true]);
     expect(fleet.site('b')?.state).toBe('staged');
     await fleet.steer('promote');
     expect(fleet.running()).toMatch(/b:(23|32)/);

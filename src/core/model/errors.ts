@@ -80,7 +80,7 @@ const table = {
   rollout_halted: {
     status: 409,
     message: 'The rollout has halted',
-    hint: 'Apply a corrected version, or return every site to the previous one: tendril rollback NAME. To accept the failures and continue: tendril rollout resume NAME. To retry at one site, run tendril rollback NAME --site SITE --to VERSION. NAME is the application, if the service has one.',
+    hint: 'Apply a corrected version, or return every site to an earlier one: tendril rollback NAME --to VERSION. To accept the failures and continue: tendril rollout resume NAME. To retry at one site, run tendril rollback NAME --site SITE --to VERSION. NAME is the application, if the service has one.',
   },
   rollout_pending: {
     status: 409,

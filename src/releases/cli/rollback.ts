@@ -14,6 +14,7 @@ import {
 import { addTargetArgument } from '../../services/applications/cli/find-target.ts';
 import { updateService } from '../../services/rollouts/cli/update-service.ts';
 import { parseReleaseChoice, RELEASE_CHOICE_HINT } from '../core/release-choice.ts';
+import { readHistory } from './history.ts';
 
 interface RollbackFlags extends UpdateWaitFlags {
   readonly to?: number | string;
@@ -26,14 +27,17 @@ async function describeResult(
   effect: ApplyOutcome['effect'],
   to: RollbackFlags['to'],
 ): Promise<string> {
+  const describe = (version?: number) => (version ? `version ${version}` : 'an earlier version');
+  if (effect !== 'unchanged') {
+    // A site that holds a later release shows the one that it leaves until the switch begins.
+    const rows = await unlessForbidden(readHistory(client, { kind, name }), []);
+    return `rolling back to ${describe(rows.findLast(({ sameAs }) => sameAs)?.sameAs)}`;
+  }
   const reading =
     kind === 'service'
       ? client.service(name).then(({ generation }) => generation)
       : readApplication(client, name).then(({ version }) => version);
-  const version = await unlessForbidden(reading, 0);
-  if (effect !== 'unchanged')
-    return `rolling back to ${version ? `version ${version}` : 'an earlier version'}`;
-  const current = version ? `version ${version}` : 'an earlier version';
+  const current = describe(await unlessForbidden(reading, 0));
   return to === undefined
     ? `unchanged: it has already been rolled back to ${current}; to go back further, add --to`
     : `unchanged: it is already on ${current}`;

@@ -59,6 +59,39 @@ describe('a service outside an application', () => {
     expect([fleet.env('DISH'), fleet.env('KEY')]).toEqual([{ ulm: 'soup' }, { ulm: 'new' }]);
   });
 
+  it('gets the current configs again if it is applied after a rollback', () => {
+    const fleet = startWithConfig();
+    expect(fleet.pos(USES)).toBe('unchanged');
+    rollBack(fleet);
+    fleet.run();
+    expect([fleet.pos(USES), fleet.pos(USES)]).toEqual(['changed', 'unchanged']);
+    fleet.run();
+    expect([fleet.env('DISH'), fleet.service.generation]).toEqual([{ ulm: 'pie' }, 3]);
+  });
+
+  it('names a release for the rollback of a halted rollout only if there is one', () => {
+    const fleet = new Fleet('graz', 'ulm');
+    for (const V of ['1', '2', '3']) {
+      if (V === '3') fleet.broken.add('graz');
+      fleet.pos({ env: { V }, update: { rollback: 'manual' } });
+      fleet.run();
+    }
+    expect(fleet.service).toMatchObject({ halted: expect.any(String), rollbackTo: 2 });
+    expect(rollBack(fleet, 2)).toBe('changed');
+    fleet.broken.clear();
+    fleet.rolledBack.set('graz', 4);
+    fleet.run();
+    expect(rollBack(fleet)).toBe('unchanged');
+    expect(fleet.service).toMatchObject({ halted: expect.any(String), rollbackTo: 1 });
+    expect(rollBack(fleet, 1)).toBe('changed');
+    fleet.rolledBack.set('graz', 5);
+    fleet.run();
+    expect([fleet.service.halted, fleet.service.rollbackTo]).toEqual([
+      expect.any(String),
+      undefined,
+    ]);
+  });
+
   it('keeps the configs of its rollback when a secret changes', () => {
     const fleet = startWithConfig();
     rollBack(fleet);

@@ -12,6 +12,7 @@ import type { ReleaseChoice } from '../../core/model/application-requests.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
 import type { BlobReference } from '../../core/model/spec/artifact.ts';
 import { contentsOf } from '../../core/model/spec/artifact.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { hasSameMembers, readMembers } from '../../services/applications/core/records.ts';
 import {
@@ -21,6 +22,7 @@ import {
   keyOfSubject,
   type Revision,
   revisionsIn,
+  subjectOf,
 } from './history.ts';
 import { releaseLimits } from './limits.ts';
 import { releasedContentsOf } from './lone-services.ts';
@@ -34,10 +36,7 @@ export function chooseRollback(
   const entries = entriesOf(state, subject);
   const current = entries.at(-1);
   if (!current) return refused(refuseUnknown(subject, to));
-  const previous = findLastGood(
-    entries,
-    (one) => one.version !== current.version && !hasSameMembers(one, current),
-  );
+  const previous = findPrevious(entries, current);
   if (to === undefined && isRolledBack(entries)) return ok(null);
   const setting = to === undefined && refuseAfterSetting(subject, entries, previous);
   if (setting) return refused(setting);
@@ -51,6 +50,23 @@ export function chooseRollback(
   if (lost === null) return ok(target);
   const what = `version ${version} of ${describeSubject(subject)} cannot be restored, because ${lost}; apply its files again`;
   return refused({ code: 'conflict', what, details: [] });
+}
+
+function findPrevious(entries: readonly HistoryEntry[], current: HistoryEntry) {
+  return findLastGood(
+    entries,
+    (one) => one.version !== current.version && !hasSameMembers(one, current),
+  );
+}
+
+/** The release for `rollback --to` that undoes a halted rollout. It cannot undo a setting. */
+export function suggestRollback(state: OrchestratorState, service: ServiceRecord) {
+  const subject = subjectOf(service);
+  const entries = entriesOf(state, subject);
+  const current = entries.at(-1);
+  if (service.owner !== 'user' || !current || findLatestChange(entries)?.setting) return undefined;
+  const previous = findPrevious(entries, current)?.version;
+  return previous && chooseRollback(state, subject, previous).ok ? previous : undefined;
 }
 
 export function hasReleaseWorked(entries: readonly HistoryEntry[], { version }: Revision): boolean {

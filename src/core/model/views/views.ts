@@ -80,6 +80,10 @@ export const serviceViewSchema = z.strictObject({
   hasGivenUp: z.optional(z.boolean()),
   /** Why the rollout has halted: a site has rolled back, or `update.rollback` is `manual`. */
   halted: z.optional(z.string()),
+  /** With `halted`: the earlier release to which a rollback can return, if there is one. */
+  rollbackTo: z.optional(z.int()),
+  /** At a site: the active release is ready, and a later one waits for its wave or window. */
+  isHeld: z.optional(z.boolean()),
   /**
    * Present once the current version runs everywhere except at places that are offline or
    * cordoned: the number of instances there, and the reasons for the first few.

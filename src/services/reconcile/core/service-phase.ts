@@ -11,6 +11,7 @@ import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { findFaultOn } from '../../conditions/core/steering.ts';
 import { describeHold } from '../../maintenance/core/hold-reports.ts';
+import { awaitsSwitch, isHeldInstance } from '../../maintenance/core/switches.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { explainHalt, explainRollbacks, storedHaltOf } from '../../rollouts/core/halts.ts';
@@ -36,7 +37,7 @@ import {
 
 type PhaseView = Pick<
   ServiceView,
-  'phase' | 'reason' | 'halted' | 'hasGivenUp' | 'skipped' | 'stoppedSites'
+  'phase' | 'reason' | 'halted' | 'hasGivenUp' | 'isHeld' | 'skipped' | 'stoppedSites'
 >;
 
 interface PhaseFacts extends ServiceHealth {
@@ -226,7 +227,7 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   if (hold)
     return problems.length > 0
       ? { phase: 'DEGRADED', reason: causeOf(facts) }
-      : { phase: 'UPDATING', reason: hold.reason };
+      : { phase: 'UPDATING', reason: hold.reason, isHeld: isReadyWhileHeld(facts) || undefined };
   if (!kept.some((one) => isOutdated(one, facts))) {
     // `apply --wait` must not report success while the version can still be rolled back.
     if (isDone || !isOnTrial(service)) return null;
@@ -254,6 +255,13 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
       ? reasonOfCopies(site, context)
       : causeOf(facts) || explainWaves(rolloutOf(context.state, service)),
   };
+}
+
+/** Whether a site has nothing left to do until it may switch to its parent's next release. */
+function isReadyWhileHeld({ context: { observations, state }, kept, service }: PhaseFacts) {
+  const isSettled = (one: InstanceRecord) =>
+    isHeldInstance(state, one) || observations.isReady(one);
+  return service.owner === 'parent' && awaitsSwitch(state, service) && kept.every(isSettled);
 }
 
 /** The problem that an update is waiting for. An offline place is none, because it is skipped. */

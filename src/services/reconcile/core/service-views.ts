@@ -19,6 +19,7 @@ import { subjectOf } from '../../../releases/core/history.ts';
 import type { ListedRevision } from '../../../releases/core/history-rows.ts';
 import { listHistory } from '../../../releases/core/history-rows.ts';
 import { findRevisionOf, shownReleaseOf } from '../../../releases/core/numbers.ts';
+import { suggestRollback } from '../../../releases/core/rollback-targets.ts';
 import { isServiceMember } from '../../applications/core/member-requests.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { readMembers } from '../../applications/core/records.ts';
@@ -44,7 +45,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     service.declared ?? must(service.specs.get(service.generation), 'spec'),
   );
   const wanted = isRemoved(service) ? 0 : wantedOf(service, spec, instances);
-  const { halted, hasGivenUp, phase, reason, skipped, stoppedSites } = phaseOf(
+  const { halted, hasGivenUp, isHeld, phase, reason, skipped, stoppedSites } = phaseOf(
     service,
     instances,
     wanted,
@@ -80,7 +81,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     hasGivenUp,
     isDeleted: service.deleting || undefined,
     ...(spec.autoscale && { scaling: scalingView(service, context) }),
-    ...(halted && { halted }),
+    ...(halted && { halted, rollbackTo: suggestRollback(context.state, service) }),
+    ...(isHeld && { isHeld }),
     ...(skipped && { skipped }),
     ...(stoppedSites && { stoppedSites }),
     silence: explainSilence(context.state, service) || undefined,

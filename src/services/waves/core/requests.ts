@@ -234,7 +234,7 @@ function abort(steering: Steering): RequestResult {
   if (rollback) return rollbackApplication(state, rollback, changes, atMs);
   const service = servicesOfRollout(state, rollout).find(isOnTrial);
   if (!service || rollout.cause === 'rollback')
-    return refuse(steering, 'has no unfinished update; use tendril rollback');
+    return refuse(steering, 'has no unfinished update; use tendril rollback --to VERSION');
   const { generation, key } = service;
   const aborted = `aborted by ${changes.actor ?? 'an operator'}`;
   const halt = findHaltOf(state, subjectOfRollout(rollout));
