@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { runInSandbox, startInSandbox } from '../../../adapters/native/linux/data-sandbox.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   type DataRelease,
@@ -97,7 +98,7 @@ export async function importVolume(
 function readReleases(head: Buffer): DataRelease[] {
   const [, encoded = ''] = RELEASES_COMMENT.exec(head.toString('latin1', TAR_BLOCK_BYTES)) ?? [];
   const json = Buffer.from(encoded, 'base64url').toString();
-  return dataReleasesSchema.safeParse(parseJson(json)).data ?? [];
+  return extensible(dataReleasesSchema).safeParse(parseJson(json)).data ?? [];
 }
 
 /** Stops the application for the copy, because a program may overwrite its files when it exits. */

@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { dataReleaseSchema } from '../../../core/model/messages/data-releases.ts';
 import { pathSchema } from '../../../core/model/spec/paths.ts';
 import { VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
@@ -45,7 +46,7 @@ export type MovedData = z.output<typeof movedDataSchema>;
 /** What the data records about its migrations. `application` has no level, which may differ. */
 const releasesSchema = z.optional(
   z
-    .array(z.object({ application: boundedString(200), record: dataReleaseSchema }))
+    .array(z.object({ application: boundedString(200), record: extensible(dataReleaseSchema) }))
     .check(maxItems(limits.dataReleases)),
 );
 
