@@ -6,6 +6,8 @@ export class MessageCounter {
   heartbeats = 0;
   others = 0;
   bytes = 0;
+  /** The bytes that each machine has received from its parent. */
+  readonly bytesTo = new Map<string, number>();
   /** The last message that was no heartbeat. */
   lastOther = '';
   readonly #trace: Trace;
@@ -17,6 +19,7 @@ export class MessageCounter {
   /** `text`: the message, as it was sent. */
   count(message: UpMessage | DownMessage, text: string, from: string, to: string): void {
     this.bytes += text.length;
+    if (message.type === 'desired') this.bytesTo.set(to, (this.bytesTo.get(to) ?? 0) + text.length);
     const isHeartbeat =
       message.type === 'report' &&
       message.changed.length === 0 &&
@@ -43,7 +46,7 @@ function describe(message: UpMessage | DownMessage): string {
       return `report v${message.version} [${changed.join(', ')}] gone [${message.gone.join(', ')}]${message.summary ? ' +summary' : ''}`;
     }
     case 'desired':
-      return `desired v${message.from}..${message.to} set [${message.set.map(({ id }) => id).join(', ')}] unset [${message.unset.join(', ')}]`;
+      return `desired v${message.from}..${message.to} set [${(message.packed ?? message).set.map(({ id }) => id).join(', ')}] unset [${message.unset.join(', ')}]`;
     case 'stream':
       return 'stream';
   }

@@ -17,6 +17,8 @@ import { AgentDriver } from '../drivers/agent/agent-driver.ts';
 import type { AgentDriverComponents } from '../drivers/agent/agent-driver-components.ts';
 import type { WorkloadHost } from '../drivers/agent/workload-driver.ts';
 import { OrchestratorDriver } from '../drivers/orchestrator/orchestrator-driver.ts';
+import { specsFromParent } from '../drivers/packing/packed-specs.ts';
+import { PackingUplink } from '../drivers/packing/packing-uplink.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { ArtifactLoader, type OpenArtifacts } from '../features/artifacts/node/artifact-loader.ts';
 import { TaskDriver } from '../features/tasks/node/task-driver.ts';
@@ -132,6 +134,7 @@ export function newAgent(
     });
     return tasks;
   };
+  const storedSpecs = () => driver.core.assignments.map(({ spec }) => spec);
   const driver: AgentDriver = new AgentDriver(
     {
       clock,
@@ -165,7 +168,7 @@ export function newAgent(
       volumes: noVolumeFolders,
       devices: noDevices,
       httpProbe: new SimulatedHttpProbe(host),
-      parent,
+      parent: { ...parent, uplink: new PackingUplink(parent.uplink, storedSpecs) },
       featureHooks: [artifacts.createHook(() => driver.core.assignments), ...featureHooks],
       createWorkloadDriver: (agent) =>
         new TaskLoader({ hasTasks: () => host.tasks.isUsed, open: () => openTasks(agent) }, agent),
@@ -229,18 +232,23 @@ export class OrchestratorMachine extends TreeMachine {
 
   protected async run(lifetime: ProcessLifetime): Promise<void> {
     const clock = this.clock.of(lifetime);
+    const core = new Orchestrator(this.#init);
+    const parent = this.parentLink(lifetime);
     const driver = new OrchestratorDriver(
       {
         clock,
         policyModule: simulatedPolicyModule(clock, this.#init.random),
         log: observedLog(new MemoryLog(this.disk), this.#observer),
         downlink: this.network.downlink(this.name, lifetime),
-        parent: this.parentLink(lifetime),
+        parent: parent && {
+          ...parent,
+          uplink: new PackingUplink(parent.uplink, () => specsFromParent(core.state)),
+        },
         logger: silentLogger,
         onStreamRequest: () => undefined,
         onFailure: (error) => this.failed(lifetime, error),
       },
-      new Orchestrator(this.#init),
+      core,
     );
     this.driver = driver;
     this.#observer.started(driver);

@@ -11,6 +11,7 @@
  */
 import { must } from '../core/base/assert.ts';
 import { integerBetween, type Random } from '../core/base/prng.ts';
+import { PackingDownlink } from '../drivers/packing/packing-downlink.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Downlink, Uplink } from '../ports/uplink.ts';
 import { DownlinkEnd } from './downlink-end.ts';
@@ -81,7 +82,7 @@ export class UplinkNetwork {
   }
 
   downlink(parent: string, lifetime: ProcessLifetime): Downlink {
-    return new DownlinkEnd(this, parent, lifetime);
+    return new PackingDownlink(new DownlinkEnd(this, parent, lifetime));
   }
 
   uplink(parent: string, child: string, lifetime: ProcessLifetime): Uplink {

@@ -12,10 +12,12 @@ import { encodeHeader, FRAME } from '../../src/adapters/streams/frames.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { upMessageSchema } from '../../src/core/model/messages/messages.ts';
+import { readSpec } from '../../src/core/model/spec/stored-spec.ts';
 import { encodeMembership } from '../../src/core/raft/membership.ts';
 import type { PeerMessage, RaftEntry } from '../../src/core/raft/messages.ts';
 import { decodeSwimMessage, encodeSwimMessage } from '../../src/core/swim/frames.ts';
 import type { SwimMessage } from '../../src/core/swim/messages.ts';
+import { packSpec } from '../../src/drivers/packing/packed-specs.ts';
 import { applyPatch } from '../../src/features/artifacts/node/deltas/apply-patch.ts';
 import { createPatch } from '../../src/features/artifacts/node/deltas/create-patch.ts';
 import { RECORDS, SEGMENT_BYTES } from '../../src/features/artifacts/node/deltas/format.ts';
@@ -159,6 +161,16 @@ test('a compressed message on a metered uplink', async () => {
   expect(decode(upMessageSchema, 'report', payload, newCounters(), expect.unreachable)).toEqual(
     report,
   );
+});
+
+test('a spec and its text by digest', async () => {
+  const files = [{ path: 'a.conf', text: 'größe = 1\n'.repeat(60) }];
+  const sealed = { used: [{ name: 'db', digest: 'keyed' }], texts: ['ciphertext'] };
+  const { digest, json, texts } = packSpec(
+    readSpec({ runtime: 'process', command: ['web'], files, sealed }),
+  );
+  const written = `${JSON.stringify({ digest, json, digests: [...texts.keys()] })}\n`;
+  expect(written).toBe(await readRecordedText('packed-spec.txt', () => written));
 });
 
 test('a delta between two layers', async () => {

@@ -49,7 +49,7 @@ export function convertLazily<Item, Json>(
   return Array.from(items, (item) => ({ toJSON: () => convert(item) }));
 }
 
-function hasToJson(value: unknown): value is { toJSON(): unknown } {
+export function hasToJson(value: unknown): value is { toJSON(): unknown } {
   return (
     typeof value === 'object' &&
     value !== null &&

@@ -87,6 +87,7 @@ interface StoredHistory extends Omit<ReleaseHistory, 'entries'> {
 }
 
 export class HistoryTable implements StatePart {
+  readonly sharesTexts = true;
   /** The subjects have the form of `subjectOf`. */
   readonly bySubject = new Map<string, ReleaseHistory>();
 

@@ -23,6 +23,7 @@ import type { Replica } from '../../core/raft/membership.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { PackingDownlink } from '../../drivers/packing/packing-downlink.ts';
 import { SealingDownlink } from '../../drivers/secrets/sealing-downlink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -97,6 +98,7 @@ export async function createReplica(
   const localDownlink = profile.works
     ? new MemoryDownlink({ clock, schedule: (callback) => void setImmediate(callback) })
     : null;
+  const packing = new PackingDownlink(downlink);
   const sealer = new ChildSealer();
   const driver = new OrchestratorDriver(
     {
@@ -107,7 +109,7 @@ export async function createReplica(
       group: group.log,
       onFailure,
       downlink: new SealingDownlink({
-        downlink: localDownlink ? new CombinedDownlink([localDownlink, downlink]) : downlink,
+        downlink: localDownlink ? new CombinedDownlink([localDownlink, packing]) : packing,
         logger,
         cipher: () => components.identity.cipher,
         createSeal: (child, publicKey) => {

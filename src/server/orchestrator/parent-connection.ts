@@ -12,6 +12,8 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Endorsement } from '../../core/model/messages/join.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { specsFromParent } from '../../drivers/packing/packed-specs.ts';
+import { PackingUplink } from '../../drivers/packing/packing-uplink.ts';
 import { resealMessage } from '../../drivers/secrets/sealed-texts.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
 import type { Store } from '../../ports/store.ts';
@@ -80,7 +82,7 @@ export class ParentConnection implements Subsystem {
    * once the identity has been stored.
    */
   async start(): Promise<void> {
-    const { driver, events, hooks, store } = this.#components;
+    const { core, driver, events, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
     const shared = new SharedIdentity(this.#components, () => this.#endorsements?.refresh());
@@ -95,7 +97,8 @@ export class ParentConnection implements Subsystem {
     shared.passTo(membership);
     this.#learnUrlsFromLog();
     const link = membership.openLink();
-    let uplink: Uplink = new SealingUplink(link.uplink, {
+    const packing = new PackingUplink(link.uplink, () => specsFromParent(core.state));
+    let uplink: Uplink = new SealingUplink(packing, {
       publicKey: () => publicKeyOf(membership.identity.keyPem),
       reseal: (message) => this.#reseal(message, membership.identity.keyPem),
     });

@@ -94,6 +94,8 @@ export interface InstanceHome {
 }
 
 export interface AgentComponents {
+  /** Called before the driver opens its link. */
+  readonly onCreated?: (driver: AgentDriver) => void;
   readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -164,6 +166,7 @@ export async function startAgent(
     runtimes,
     detections,
   );
+  components.onCreated?.(driver);
   features.agentCreated(driver, {
     async removeExcept(kept) {
       const layers = removeLayersExcept(layersOf(settings.machine), kept);

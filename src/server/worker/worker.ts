@@ -2,7 +2,10 @@
 
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import { closeAll } from '../../drivers/close-all.ts';
+import { PackingUplink } from '../../drivers/packing/packing-uplink.ts';
 import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
 import { NODE_FEATURES } from '../../features/node.ts';
@@ -48,13 +51,14 @@ export async function runWorker(
     NODE_FEATURES,
     settings,
   );
-  const sealing = new SealingUplink(link.uplink, { publicKey: () => publicKeyOf(keyPem()) });
+  const packing = new PackingUplink(link.uplink, () => agent.specs);
+  const sealing = new SealingUplink(packing, { publicKey: () => publicKeyOf(keyPem()) });
   const uplink = observeRefusals(
     components,
     features.wrapUplink(sealing),
     settings.onRefusalChanged,
   );
-  const agent = new WorkerAgent({ ...components, features, link, uplink }, settings);
+  const agent: WorkerAgent = new WorkerAgent({ ...components, features, link, uplink }, settings);
   const stop = await startSubsystems([features, agent]);
   return { runtimes: agent.runtimes, isRefused: await uplink.isRefused(), stop };
 }
@@ -70,6 +74,7 @@ class WorkerAgent implements Subsystem {
   readonly #components: WorkerAgentComponents;
   readonly #settings: NodeSettings;
   #agent: RunningAgent | null = null;
+  #driver: AgentDriver | null = null;
   readonly #server = createNodeServer(() => this.#agent);
 
   constructor(components: WorkerAgentComponents, settings: NodeSettings) {
@@ -79,6 +84,10 @@ class WorkerAgent implements Subsystem {
 
   get runtimes(): RunningAgent['runtimes'] {
     return this.#agent?.runtimes ?? [];
+  }
+
+  get specs(): readonly ServiceSpec[] {
+    return this.#driver?.core.assignments.map(({ spec }) => spec) ?? [];
   }
 
   async start(): Promise<void> {
@@ -91,6 +100,9 @@ class WorkerAgent implements Subsystem {
         store,
         link: { ...link, uplink: uplink.uplink },
         features,
+        onCreated: (driver) => {
+          this.#driver = driver;
+        },
         openConnections: async (components) => {
           const { NodeConnections } = await import(
             '../../services/connections/node/node-connections.ts'

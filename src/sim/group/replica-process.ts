@@ -13,6 +13,8 @@ import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { isVoter } from '../../core/raft/membership.ts';
 import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { specsFromParent } from '../../drivers/packing/packed-specs.ts';
+import { PackingUplink } from '../../drivers/packing/packing-uplink.ts';
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
@@ -164,7 +166,9 @@ export class ReplicaProcess extends RaftMembers {
         ]),
       ),
       parent: group.parent && {
-        uplink: suspender.uplink(group.parent.uplink(lifetime)),
+        uplink: new PackingUplink(suspender.uplink(group.parent.uplink(lifetime)), () =>
+          specsFromParent(core.state),
+        ),
         newSessionId: () => `up-${machine.starts}-${machine.name}-${++this.#sessions}`,
       },
       onStreamRequest: () => undefined,

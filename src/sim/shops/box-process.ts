@@ -13,6 +13,8 @@ import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { specsFromParent } from '../../drivers/packing/packed-specs.ts';
+import { PackingUplink } from '../../drivers/packing/packing-uplink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import {
@@ -121,7 +123,12 @@ export class BoxProcess {
           name === ROOT
             ? null
             : {
-                uplink: observeHomeLink(world.network.uplink(ROOT, name, lifetime), this.#cluster),
+                uplink: observeHomeLink(
+                  new PackingUplink(world.network.uplink(ROOT, name, lifetime), () =>
+                    specsFromParent(driver.core.state),
+                  ),
+                  this.#cluster,
+                ),
                 newSessionId: () => world.newId('session'),
               },
         logger: silentLogger,

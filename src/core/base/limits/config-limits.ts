@@ -8,15 +8,13 @@ export const configLimits = {
   configs: 1_000,
   /** Number of values in one config. Protects the log and the messages to nodes. */
   configValues: 256,
-  /**
-   * Total size of one config. Protects the messages to nodes, which carry a copy for each instance.
-   */
+  /** Total size of one config. Protects nodes, which store a copy for each instance. */
   configBytes: 256 * 1024,
   /** Size of a spec with its configs and secrets, as JSON. Protects the limit of a message. */
   completeSpecBytes: 2 * 1024 * 1024,
   /**
    * Size of the complete specs of one namespace's instances at one site, region or node. Protects
-   * the link and the memory of that child, which gets a copy of the spec for each instance.
+   * the disk and the memory of that child, which has a copy of the spec for each instance.
    */
   childAssignmentBytes: 16 * 1024 * 1024,
   /**

@@ -12,4 +12,10 @@ export const linkLimits = {
    * Protects the receiver from a few bytes that take long to parse.
    */
   uplinkInflatedBytes: 256 * 1024,
+  /** Digests of specs and texts in a hello. Protects a link that often reconnects. */
+  helloDigests: 512,
+  /** Digests of a session before both ends forget them. Protects the parent's memory. */
+  sessionDigests: 4_096,
+  /** Characters of a session's specs and texts before both ends forget them. Protects the child. */
+  sessionTextsLength: 8 * 1024 * 1024,
 } as const;

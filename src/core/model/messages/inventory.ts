@@ -8,7 +8,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { fullNameSchema } from '../names.ts';
 import type { ServiceSpec } from '../spec/service.ts';
-import { writeSpec } from '../spec/stored-spec.ts';
+import { withCiphertexts, writeSpec } from '../spec/stored-spec.ts';
 import type { DesiredMessage, Report } from './messages.ts';
 
 const inventoryItemSchema = z.strictObject({
@@ -55,7 +55,7 @@ export function reportInventory(
   const items = [];
   let length = 0;
   for (const item of all.slice(inventoryFrom)) {
-    const stored = { ...item, spec: writeSpec(withoutCiphertexts(item.spec)) };
+    const stored = { ...item, spec: writeSpec(withCiphertexts(item.spec, [])) };
     length += JSON.stringify(stored).length;
     if (items.length > 0 && length > limits.reportPartBytes) break;
     items.push(stored);
@@ -64,14 +64,4 @@ export function reportInventory(
   const inventory = { items, isLast, ...(isLast && { settings: { ...settings } }) };
   const sequence = inventoryFrom + 1;
   return { type: 'report', session, sequence, version: 0, changed: [], gone: [], inventory };
-}
-
-export function withoutCiphertexts(spec: ServiceSpec): ServiceSpec {
-  const { sealed, siteTable } = spec;
-  if (sealed) return { ...spec, sealed: { ...sealed, texts: [] } };
-  if (!siteTable) return spec;
-  const items = siteTable.items.map((one) =>
-    typeof one === 'string' ? one : { ...one, texts: [] },
-  );
-  return { ...spec, siteTable: { ...siteTable, items } };
 }

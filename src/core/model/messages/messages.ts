@@ -18,6 +18,7 @@
 
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
+import { DIGEST_LENGTH } from '../../base/collections/shared-texts.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -59,6 +60,7 @@ const version = z.int().check(z.minimum(0));
 const copyCount = z.int().check(z.minimum(0));
 const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
 const instanceId = z.string().check(z.regex(ID_PATTERN));
+const digest = boundedString(DIGEST_LENGTH);
 
 /**
  * Rejects control characters, because users read these strings in terminals, where a hostile node
@@ -331,6 +333,22 @@ export interface Assignment extends Omit<SentAssignment, 'spec'> {
   readonly spec: PlainSpec;
 }
 
+/** Assignments that name their specs by digest, with the specs and texts that the child lacks. */
+const packedSchema = z.strictObject({
+  set: z
+    .array(
+      z.extend(assignmentSchema, {
+        spec: digest,
+        ciphertexts: z.optional(z.array(z.array(z.string()))),
+      }),
+    )
+    .check(maxItems(limits.instances)),
+  specs: z.array(z.unknown()).check(maxItems(limits.instances)),
+  texts: z.array(z.string()),
+  /** The child first forgets all specs and texts of the session. */
+  isReset: z.optional(z.literal(true)),
+});
+
 export const helloSchema = z.strictObject({
   type: z.literal('hello'),
   /** The child's protocol version. A cluster announces the lowest version among its replicas. */
@@ -350,6 +368,8 @@ export const helloSchema = z.strictObject({
    * The key to which the parent seals secrets: SubjectPublicKeyInfo in DER, in base64.
    */
   publicKey: z.optional(boundedString(limits.pemBytes)),
+  /** The specs and texts that the child has. Without this field, it is never sent `packed`. */
+  digests: z.optional(z.array(digest).check(maxItems(limits.helloDigests))),
   summary: summarySchema,
   instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** More instances follow in reports, each sent after the parent requests it with `nextPart`. */
@@ -431,6 +451,8 @@ export const desiredSchema = z.strictObject({
    */
   more: z._default(z.boolean(), false),
   set: z.array(assignmentSchema).check(maxItems(limits.instances)),
+  /** Replaces `set` on the link. No core sees this field (drivers/packing). */
+  packed: z.optional(packedSchema),
   unset: z.array(instanceId).check(maxItems(limits.instances)),
   /** The instances in `unset` that may have clients. Their node stops them a few seconds later. */
   withdrawn: z.optional(z.array(instanceId).check(maxItems(limits.instances))),

@@ -72,3 +72,23 @@ export function readPlainSpec(stored: unknown): PlainSpec {
 export function readSpec(stored: unknown): ServiceSpec {
   return tolerant(storedSpecSchema).parse(stored);
 }
+
+/** The ciphertexts of `sealed`, or of each secret in the site table. Null if there are none. */
+export function ciphertextsOf({ sealed, siteTable }: ServiceSpec): string[][] | null {
+  if (sealed) return [sealed.texts];
+  const secrets = siteTable?.items.filter((item) => typeof item !== 'string') ?? [];
+  return secrets.length > 0 ? secrets.map(({ texts }) => texts) : null;
+}
+
+/** Reverses `ciphertextsOf`. With an empty list, it removes the ciphertexts. */
+export function withCiphertexts(spec: ServiceSpec, ciphertexts: readonly string[][]): ServiceSpec {
+  const { sealed, siteTable } = spec;
+  const remaining = ciphertexts.values();
+  const next = () => remaining.next().value ?? [];
+  if (sealed) return { ...spec, sealed: { ...sealed, texts: next() } };
+  if (!siteTable) return spec;
+  const items = siteTable.items.map((item) =>
+    typeof item === 'string' ? item : { ...item, texts: next() },
+  );
+  return { ...spec, siteTable: { ...siteTable, items } };
+}

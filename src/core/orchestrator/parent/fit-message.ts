@@ -11,10 +11,12 @@ import { type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
 
 const TEXT_FIELDS = ['output', 'problem', 'reason', 'verifyProblem'];
 const SHORT_TEXT_LENGTH = 32;
+/** Room for the public key and the digests, which the link adds to a hello. */
+const ADDED_BYTES = 32 * 1024;
 
 /** Returns the same object if the message is valid. */
 export function fitMessage<Message extends UpMessage>(message: Message): Message {
-  const isTooLarge = jsonSizeOf(message) > limits.uplinkMessageBytes;
+  const isTooLarge = jsonSizeOf(message) > limits.uplinkMessageBytes - ADDED_BYTES;
   if (!isTooLarge && upMessageSchema.safeParse(message).success) return message;
   const copy: Message = JSON.parse(JSON.stringify(message, isTooLarge ? shorten : undefined));
   // Validation stops after a number of issues, so one pass may not find them all.

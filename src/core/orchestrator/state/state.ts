@@ -27,6 +27,7 @@ import {
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { addTo, removeFrom } from '../../base/collections/set-index.ts';
+import { SharedTexts } from '../../base/collections/shared-texts.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import { namespaceOfService } from '../../base/parent-key.ts';
@@ -35,7 +36,6 @@ import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/messages/publication.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { AuditTrail, type StoredAudit } from '../audit/audit-trail.ts';
 import type { PartialEntry } from './entry-parts.ts';
@@ -53,11 +53,13 @@ import {
   type RememberedRequest,
   type ResourceRecord,
   type ServiceRecord,
-  type VersionRecord,
 } from './records.ts';
+import { readService, type StoredService, writeService } from './stored-services.ts';
 
 /** The part of the replicated state that belongs to one feature. */
 export interface StatePart {
+  /** Set if the part has specs or configs, whose long texts a snapshot stores once. */
+  readonly sharesTexts?: true;
   toJSON(): unknown;
   /** Replaces the contents with a result of `toJSON`. Undefined empties the part. */
   restore(stored: unknown): void;
@@ -88,12 +90,7 @@ interface StoredState {
   parentUrls: readonly string[];
   partialEntry?: PartialEntry | undefined;
   parentImageRetentionMs: number | null;
-  services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions' | 'assignments'> & {
-    assignments?: AssignmentRecord[];
-    specs: [number, unknown][];
-    declared?: unknown;
-    versions?: (Omit<VersionRecord, 'declared'> & { declared?: unknown })[];
-  })[];
+  services: StoredService[];
   resources: ResourceRecord[];
   parentContents: NodeContents[];
   parentPublished: readonly PublishedPort[];
@@ -111,6 +108,8 @@ interface StoredState {
   data: StoredData;
   decisions: StoredChain;
   audit: StoredAudit;
+  /** By digest: the long texts of services, resources and parts with `sharesTexts`. */
+  texts?: [string, string][];
 }
 
 export class OrchestratorState {
@@ -444,6 +443,9 @@ export class OrchestratorState {
   }
 
   toJSON(): object {
+    const texts = new SharedTexts(this.hash);
+    const resources = [...this.#resources.keys()].sort().flatMap((kind) => this.resourcesOf(kind));
+    const storePart = (part: StatePart) => (part.sharesTexts ? texts.extract(part) : part);
     return {
       epoch: this.epoch,
       firstEpoch: this.firstEpoch,
@@ -455,22 +457,13 @@ export class OrchestratorState {
       parentUrls: this.parentUrls,
       partialEntry: this.partialEntry,
       parentImageRetentionMs: this.parentImageRetentionMs,
-      services: convertLazily(this.services.values(), (service) => ({
-        ...service,
-        specs: [...service.specs].map(([generation, spec]) => [generation, writeSpec(spec)]),
-        assignments: service.assignments && [...service.assignments.values()],
-        declared: service.declared && writeSpec(service.declared),
-        versions: service.versions?.map((version) => ({
-          ...version,
-          declared: version.declared && writeSpec(version.declared),
-        })),
-      })),
-      resources: [...this.#resources.keys()].sort().flatMap((kind) => this.resourcesOf(kind)),
+      services: texts.extract(convertLazily(this.services.values(), writeService)),
+      resources: convertLazily(resources, (record) => texts.extract(record)),
       parentContents: [...this.parentContents.values()],
       parentPublished: this.parentPublished,
       parentAccess: this.access.inherited,
       features: Object.fromEntries(
-        Object.entries(FEATURE_STATE).map(([name, Part]) => [name, this.part(Part)]),
+        Object.entries(FEATURE_STATE).map(([name, Part]) => [name, storePart(this.part(Part))]),
       ),
       instances: [...this.instances.values()],
       children: [...this.children.values()],
@@ -483,6 +476,8 @@ export class OrchestratorState {
       data: this.volumes,
       decisions: this.decisions,
       audit: this.audit,
+      // The last field, because the others add their texts while they are serialised.
+      texts: { toJSON: () => [...texts.byDigest] },
     };
   }
 
@@ -498,6 +493,8 @@ export class OrchestratorState {
    */
   restore(json: unknown): void {
     const stored = json as StoredState;
+    const texts = stored.texts && new SharedTexts(this.hash, stored.texts);
+    const withTexts = <Json>(one: Json) => (texts ? texts.insert(one) : one);
     this.#clear();
     this.epoch = stored.epoch;
     this.firstEpoch = stored.firstEpoch;
@@ -510,27 +507,13 @@ export class OrchestratorState {
     this.partialEntry = stored.partialEntry;
     this.parentImageRetentionMs = stored.parentImageRetentionMs;
     this.parentPublished = stored.parentPublished;
-    for (const service of stored.services) {
-      const specs = service.specs.map(
-        ([generation, spec]) => [generation, readSpec(spec)] as const,
-      );
-      const read = (spec: unknown) => (spec === undefined ? undefined : readSpec(spec));
-      this.addService({
-        ...service,
-        specs: new Map(specs),
-        assignments:
-          service.assignments && new Map(service.assignments.map((one) => [one.id, one])),
-        declared: read(service.declared),
-        versions: service.versions?.map((version) => ({
-          ...version,
-          declared: read(version.declared),
-        })),
-      });
-    }
-    for (const record of stored.resources) this.putResource(record);
+    for (const service of withTexts(stored.services)) this.addService(readService(service));
+    for (const record of withTexts(stored.resources)) this.putResource(record);
     for (const contents of stored.parentContents) this.parentContents.set(contents.id, contents);
-    for (const [name, Part] of Object.entries(FEATURE_STATE))
-      this.part(Part).restore(stored.features[name]);
+    for (const [name, Part] of Object.entries(FEATURE_STATE)) {
+      const part = this.part(Part);
+      part.restore(part.sharesTexts ? withTexts(stored.features[name]) : stored.features[name]);
+    }
     for (const member of stored.children) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
     this.removedSites = stored.removedSites;

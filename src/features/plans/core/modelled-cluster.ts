@@ -5,8 +5,9 @@
  *  - plans/no-secrets: A child is sent no sealed value for a plan. The keyed digests in a spec are
  *    enough to tell whether an instance restarts.
  */
-import { withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
+
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
+import { withCiphertexts } from '../../../core/model/spec/stored-spec.ts';
 import type { RehearsalRequest, RehearsalResponse, RehearsedSite, TimedReport } from './schema.ts';
 
 export const PLAN_SESSION = 'plan';
@@ -28,7 +29,7 @@ export class ModelledCluster {
     const { epoch, from, heartbeatMs, more, to, type, unset, unused, withdrawn } = sent;
     const { schedules } = sent;
     if (from === to && !schedules) return false;
-    const set = sent.set.map((one) => ({ ...one, spec: withoutCiphertexts(one.spec) }));
+    const set = sent.set.map((one) => ({ ...one, spec: withCiphertexts(one.spec, []) }));
     const message = {
       type,
       session: PLAN_SESSION,

@@ -35,7 +35,7 @@ export interface ComparedChild {
 
 type UncomparedField =
   // These carry the assignments and the revocations, which the review compares one by one.
-  | ('set' | 'unset' | 'withdrawn' | 'unused' | 'revocations')
+  | ('set' | 'packed' | 'unset' | 'withdrawn' | 'unused' | 'revocations')
   // These depend on where instances run, which the restored state does not know yet.
   | ('published' | 'directory' | 'siblings' | 'handover')
   // A child has no lasting copy of these, or they change while it is offline.

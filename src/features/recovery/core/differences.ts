@@ -5,11 +5,12 @@ import { must } from '../../../core/base/assert.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import { type InventoryItem, withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
+import type { InventoryItem } from '../../../core/model/messages/inventory.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { changedFields, changeOf } from '../../../core/model/spec/spec-change.ts';
+import { withCiphertexts } from '../../../core/model/spec/stored-spec.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { assignmentFor } from '../../../core/orchestrator/children/desired.ts';
@@ -173,7 +174,7 @@ function sentAssignment(
   // A node keeps only the variant that it has chosen.
   const chosen = item.spec.runtime && item.spec.variant;
   const variant = chosen && plainSpecsOf(sent.spec).find((one) => one.variant === chosen);
-  return { ...sent, spec: withoutCiphertexts(variant || sent.spec) };
+  return { ...sent, spec: withCiphertexts(variant || sent.spec, []) };
 }
 
 /** Whether the service's placement allows the child, whatever its free capacity. */
