@@ -13,7 +13,7 @@ import { FileStore } from '../adapters/file-store/store.ts';
 import { createVolumeId, UsedVolumes } from '../adapters/native/used-volumes.ts';
 import { FileVolumeFolders } from '../adapters/native/volume-folders.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { fullVolumeName, volumeOwner } from '../core/model/spec/volume.ts';
+import { fullVolumeName, IMAGE_VOLUMES, volumeOwner } from '../core/model/spec/volume.ts';
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { sha256 } from '../drivers/sha256.ts';
 import { removeFolder } from '../io/remove-folder.ts';
@@ -23,6 +23,7 @@ import type { LogContent } from '../server/replica/restore-state.ts';
 import type { Profile } from '../server/up/profile.ts';
 import { convertAssignments, type Omission } from './format-2-specs.ts';
 import { importState } from './format-2-state.ts';
+import { prepareImageVolumes } from './format-2-volumes.ts';
 
 const ORIGINAL_FOLDER = 'format-2';
 const REPORT_FILE = 'not-imported.json';
@@ -31,13 +32,13 @@ const OF_EVERY_LOG: readonly Omission[] = [
   { subject: 'history', problem: 'earlier versions of services; a running update ends at once' },
   { subject: 'runs', problem: 'the runs of tasks, and objects that recent runs have written' },
   { subject: 'records', problem: 'the audit trail, decision records and the state of alerts' },
-  { subject: 'authority', problem: 'the CA is kept, but cannot be rotated, and lasts ten years' },
 ];
 
 interface ImportInit {
   readonly path: string;
   readonly profile: Profile;
   readonly isOnTrial: boolean;
+  readonly dockerHost: string | undefined;
   /** Writes the converted copy of the log, if there is one. */
   readonly prepareLog: (convert: (log: LogContent) => OrchestratorState) => Promise<void>;
 }
@@ -56,7 +57,7 @@ export async function prepareImport(logger: Logger, init: ImportInit): Promise<v
   });
   await keepOriginal(path);
   logger.debug({}, 'migration: kept the original');
-  omissions.push(...(await importNode(path)));
+  omissions.push(...(await importNode(logger, init)));
   logger.debug({}, 'migration: converted the assignments');
   await writeWhole(path, REPORT_FILE, Buffer.from(`${JSON.stringify(omissions, null, 2)}\n`));
   for (const { problem, subject } of omissions)
@@ -92,11 +93,20 @@ async function keepOriginal(path: string): Promise<void> {
 }
 
 /** Converts the desired state, and gives each volume an id, so that its loss is noticed. */
-async function importNode(path: string): Promise<Omission[]> {
+async function importNode(logger: Logger, init: ImportInit): Promise<Omission[]> {
+  const { dockerHost, path, profile } = init;
   const store = new FileStore(join(path, 'documents'));
   const wishes = await readText(store, 'wishes.json');
   if (wishes === null) return [];
-  const { accepted, omissions, text } = convertAssignments(wishes);
+  const { containers, omissions, text, ...converted } = convertAssignments(wishes);
+  // As today, a service that is free to move keeps no `VOLUME`s.
+  const keeping = containers.filter(({ spec }) => spec.selfOrganising === undefined);
+  const found = await prepareImageVolumes(logger, { dockerHost, path, uid: profile.uid }, keeping);
+  const accepted = converted.accepted.map((one) => {
+    const imagePaths = found.get(one.id);
+    const volumes = [...one.spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
+    return imagePaths ? { ...one, imagePaths, spec: { ...one.spec, volumes } } : one;
+  });
   await writeText(store, 'assignments.json', text);
   await store.remove('volumes.json');
   const volumes = accepted.flatMap(({ id, service, spec }) =>
@@ -113,7 +123,6 @@ async function importNode(path: string): Promise<Omission[]> {
   const folders = new FileVolumeFolders((folder) => new FileStore(folder), path);
   for (const assignment of accepted) await folders.markUsed(assignment);
   const problem =
-    'what the container has written outside its volumes and host folders, even to a VOLUME of its image, is lost at its next restart';
-  const containers = accepted.filter(({ spec }) => spec.runtime === 'container');
+    'what the container has written outside its volumes and host folders is lost at its next restart';
   return [...omissions, ...containers.map(({ id }) => ({ subject: `instance/${id}`, problem }))];
 }

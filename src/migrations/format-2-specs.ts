@@ -62,7 +62,9 @@ export function describeProblem(error: unknown): string {
   return issues?.map((one) => `${one.path.join('.')}: ${one.message}`).join('; ') ?? String(error);
 }
 
-type Format2Assignment = Pick<Assignment, 'id' | 'service'> & { readonly spec: Format2Spec };
+export interface Format2Assignment extends Pick<Assignment, 'id' | 'service'> {
+  readonly spec: Format2Spec & Pick<Assignment['spec'], 'runtime' | 'selfOrganising' | 'stopGrace'>;
+}
 
 /** Converts the stored desired state, with which a node starts while it is offline. */
 export function convertAssignments(text: string) {
@@ -82,6 +84,11 @@ export function convertAssignments(text: string) {
   const assignments = old.assignments.flatMap(convert);
   // Without an epoch, the node is sent its whole desired state.
   const stored = { epoch: '', version: 0, assignments, refused, leaving: leaving.flatMap(convert) };
-  const accepted = assignments.filter(({ id }) => !refused.some((one) => one.id === id));
-  return { text: writeStoredAssignments(stored), accepted, omissions };
+  const isAccepted = ({ id }: { id: string }) => !refused.some((one) => one.id === id);
+  const accepted = assignments.filter(isAccepted);
+  // A container that is no longer valid keeps its data too.
+  const containers = old.assignments.filter(
+    (one) => isAccepted(one) && one.spec.runtime === 'container',
+  );
+  return { text: writeStoredAssignments(stored), accepted, containers, omissions };
 }

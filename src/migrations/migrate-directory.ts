@@ -1,6 +1,6 @@
 /**
  * Converts a data directory of format 4. Only the log of an orchestrator differs from format 5.
- * Format 2 takes the same steps, without a trial, and format-2-directory.ts adds to the first.
+ * Format 2 takes the same steps, without a trial, and the `format-2-` files add to them.
  *
  *  1. The log is converted into `migration/`. A version on trial stops here, and runs on this copy.
  *  2. `format.json` gets the new format, so that the old version no longer starts.
@@ -47,6 +47,7 @@ import { type LogContent, readLog, restoreState } from '../server/replica/restor
 import { groupOf } from '../server/up/listen.ts';
 import { type Profile, readProfile } from '../server/up/profile.ts';
 import type { EtcdSource } from './etcd-log.ts';
+import { installImageVolumes } from './format-2-volumes.ts';
 import { convertState } from './format-4-state.ts';
 
 /** Holds a copy that is incomplete or is being deleted. */
@@ -68,12 +69,13 @@ interface MigrationInit {
   readonly directory: Pick<DataDirectory, 'format' | 'migration' | 'path'>;
   readonly profile: Profile;
   readonly isOnTrial: boolean;
+  readonly dockerHost?: string | undefined;
 }
 
 /** Call this with the data directory locked, before a log is opened. Throws a CodedError. */
 export async function migrateDirectory(
   components: MigrationComponents,
-  { directory: { format, migration, path }, isOnTrial, profile }: MigrationInit,
+  { directory: { format, migration, path }, dockerHost, isOnTrial, profile }: MigrationInit,
 ): Promise<void> {
   // A free node keeps the log of its formed cluster in a folder with a profile of its own.
   const cluster = join(path, 'cluster');
@@ -87,12 +89,19 @@ export async function migrateDirectory(
         const { prepareImport } = await import('./format-2-directory.ts');
         const prepareLog = (convert: ConvertLog) =>
           log.prepare(convert, { isOnTrial, isImport: true });
-        await prepareImport(components.logger, { path, profile, isOnTrial, prepareLog });
+        await prepareImport(components.logger, {
+          path,
+          profile,
+          isOnTrial,
+          dockerHost,
+          prepareLog,
+        });
       } else await log.prepare(convertFormat4, { isOnTrial, isImport: false });
       if (isOnTrial) return;
       await writeFormat(path, { isMigrating: true });
       components.logger.debug({}, 'migration: the previous version no longer starts');
     }
+    await installImageVolumes(components.logger, path);
     await log.install();
     await writeFormat(path);
     components.logger.info({}, 'converted the data directory');

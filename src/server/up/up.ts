@@ -72,7 +72,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     await updateOwnSpares(store);
     if (directory.migration !== null) {
       const { migrateDirectory } = await import('../../migrations/migrate-directory.ts');
-      await migrateDirectory({ clock, logger }, { ...context, directory, profile });
+      const { dockerHost } = options;
+      await migrateDirectory({ clock, logger }, { ...context, directory, dockerHost, profile });
     }
     const problem = tokenProblem(options);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
