@@ -96,16 +96,20 @@ function publicKeyOf(x509: X509, keyPem: string) {
   return new x509.PublicKey(createPublicKey(keyPem).export({ type: 'spki', format: 'der' }));
 }
 
-export async function makeAuthority(nowMs: number): Promise<AuthorityDocuments> {
+export async function makeAuthority(nowMs: number, name?: string): Promise<AuthorityDocuments> {
   const caKeyPem = await makeKey();
-  return { caPem: await signAuthority(caKeyPem, caKeyPem, nowMs), caKeyPem };
+  return { caPem: await signAuthority(caKeyPem, caKeyPem, nowMs, name), caKeyPem };
 }
 
-/** Returns a CA certificate: self-signed if the keys are the same, else a cross-certificate. */
+/**
+ * Returns a CA certificate: self-signed if the keys are the same, else a cross-certificate. `name`
+ * replaces both its subject and its issuer.
+ */
 export async function signAuthority(
   caKeyPem: string,
   issuerKeyPem: string,
   nowMs: number,
+  name?: string,
 ): Promise<string> {
   const x509 = await loadX509();
   const [publicKey, issuerKey] = [publicKeyOf(x509, caKeyPem), publicKeyOf(x509, issuerKeyPem)];
@@ -114,8 +118,8 @@ export async function signAuthority(
   const nameOf = ({ rawData }: typeof publicKey) =>
     `CN=tendril-ca-${createHash('sha256').update(new Uint8Array(rawData)).digest('hex').slice(0, 16)}`;
   const certificate = await x509.X509CertificateGenerator.create({
-    subject: nameOf(publicKey),
-    issuer: nameOf(issuerKey),
+    subject: name ?? nameOf(publicKey),
+    issuer: name ?? nameOf(issuerKey),
     serialNumber: makeSerialNumber(nowMs),
     notBefore: new Date(VALID_FROM_MS),
     notAfter: new Date(NO_EXPIRY),

@@ -318,11 +318,13 @@ export class ReplicaIdentity {
     if (this.isBehind || this.#caKeys.length !== generationOf(this.#history))
       throw new CodedError('unavailable', 'the leader has not caught up with the last rotation');
     const [ringPem, { caPem, formerCas = [] }] = [this.#caKeys.join(''), this.#history];
-    // Only an imported CA expires. With its path length of 0, members would reject the next one.
-    if (validityOf(caPem).notAfterMs < Date.parse(NO_EXPIRY))
-      throw new CodedError('conflict', 'a CA from data format 2 cannot certify a successor');
-    const next = await makeAuthority(nowMs);
-    const crossPem = await signAuthority(next.caKeyPem, ringPem, nowMs);
+    // Only a CA from data format 2 expires. Its path length is 0, so its successors keep its name,
+    // because self-issued certificates do not count (RFC 5280, section 4.2.1.9).
+    const firstPem = formerCas[0]?.caPem ?? caPem;
+    const isImported = validityOf(firstPem).notAfterMs < Date.parse(NO_EXPIRY);
+    const name = isImported ? new X509Certificate(firstPem).subject : undefined;
+    const next = await makeAuthority(nowMs, name);
+    const crossPem = await signAuthority(next.caKeyPem, ringPem, nowMs, name);
     const history = { caPem: next.caPem, formerCas: [...formerCas, { caPem, crossPem }] };
     return { history, caKeyPem: next.caKeyPem + ringPem };
   }
