@@ -22,7 +22,7 @@ import { readText, writeText } from '../server/documents.ts';
 import type { LogContent } from '../server/replica/restore-state.ts';
 import type { Profile } from '../server/up/profile.ts';
 import { convertAssignments, type Omission } from './format-2-specs.ts';
-import { importState } from './format-2-state.ts';
+import { IMPORTED_EPOCH, importState } from './format-2-state.ts';
 import { prepareImageVolumes } from './format-2-volumes.ts';
 
 const ORIGINAL_FOLDER = 'format-2';
@@ -36,19 +36,29 @@ const OF_EVERY_LOG: readonly Omission[] = [
 
 interface ImportInit {
   readonly path: string;
+  /** The folder with the log and the desired state: `path`, or that of a formed cluster. */
+  readonly home: string;
   readonly profile: Profile;
   readonly isOnTrial: boolean;
   readonly dockerHost: string | undefined;
   /** Writes the converted copy of the log, if there is one. */
-  readonly prepareLog: (convert: (log: LogContent) => OrchestratorState) => Promise<void>;
+  readonly prepareLog: (convert: (log: LogContent) => OrchestratorState | null) => Promise<void>;
 }
 
 export async function prepareImport(logger: Logger, init: ImportInit): Promise<void> {
-  const { path, prepareLog } = init;
-  refuseUnsupported(init);
+  const { path, prepareLog, profile } = init;
+  if (init.isOnTrial)
+    throw new CodedError(
+      'data_dir_format',
+      `${path} has format 2, which tendril upgrade cannot convert`,
+      [{ field: '', message: 'install the new package on the machine' }],
+    );
   const omissions: Omission[] = [];
+  let inEtcd: LogContent | undefined;
   await prepareLog(({ entries, snapshot }) => {
     const stored = JSON.parse(snapshot ?? 'null');
+    if (profile.log && stored?.epoch.endsWith(IMPORTED_EPOCH)) return null;
+    if (profile.log) inEtcd = { entries, snapshot };
     if (stored && !stored.members)
       throw new CodedError('data_dir_format', `${path} was written after commit 03d7791`);
     const imported = importState(stored, entries, sha256);
@@ -56,6 +66,8 @@ export async function prepareImport(logger: Logger, init: ImportInit): Promise<v
     return imported.state;
   });
   await keepOriginal(path);
+  if (inEtcd)
+    await writeWhole(join(path, ORIGINAL_FOLDER), 'etcd.json', Buffer.from(JSON.stringify(inEtcd)));
   logger.debug({}, 'migration: kept the original');
   omissions.push(...(await importNode(logger, init)));
   logger.debug({}, 'migration: converted the assignments');
@@ -64,24 +76,11 @@ export async function prepareImport(logger: Logger, init: ImportInit): Promise<v
     logger.warn({ subject, problem, file: join(path, REPORT_FILE) }, 'not imported from format 2');
 }
 
-function refuseUnsupported({ isOnTrial, path, profile }: ImportInit): void {
-  const refuse = (what: string, message: string) => {
-    throw new CodedError('data_dir_format', `${path} has format 2, ${what}`, [
-      { field: '', message },
-    ]);
-  };
-  if (isOnTrial)
-    refuse('which tendril upgrade cannot convert', 'install the new package on the machine');
-  if (profile.log)
-    refuse('whose log in etcd cannot be imported', 'apply your manifests to a new orchestrator');
-  if (existsSync(join(path, 'cluster/documents/node.json')))
-    refuse('and belongs to a formed cluster', 'with the previous version, delete its topology');
-}
-
 async function keepOriginal(path: string): Promise<void> {
   const original = join(path, ORIGINAL_FOLDER);
   await removeFolder(original);
-  for (const folder of ['documents', 'log'].filter((one) => existsSync(join(path, one)))) {
+  const folders = ['documents', 'log', 'cluster/documents', 'cluster/log'];
+  for (const folder of folders.filter((one) => existsSync(join(path, one)))) {
     await makePrivateDirectory(join(original, folder));
     for (const file of await readdir(join(path, folder), { withFileTypes: true }))
       if (file.isFile()) {
@@ -94,8 +93,8 @@ async function keepOriginal(path: string): Promise<void> {
 
 /** Converts the desired state, and gives each volume an id, so that its loss is noticed. */
 async function importNode(logger: Logger, init: ImportInit): Promise<Omission[]> {
-  const { dockerHost, path, profile } = init;
-  const store = new FileStore(join(path, 'documents'));
+  const { dockerHost, home, path, profile } = init;
+  const store = new FileStore(join(home, 'documents'));
   const wishes = await readText(store, 'wishes.json');
   if (wishes === null) return [];
   const { containers, omissions, text, ...converted } = convertAssignments(wishes);
@@ -108,11 +107,12 @@ async function importNode(logger: Logger, init: ImportInit): Promise<Omission[]>
     return imagePaths ? { ...one, imagePaths, spec: { ...one.spec, volumes } } : one;
   });
   await writeText(store, 'assignments.json', text);
-  await store.remove('volumes.json');
+  const ofMachine = new FileStore(join(path, 'documents'));
+  await ofMachine.remove('volumes.json');
   const volumes = accepted.flatMap(({ id, service, spec }) =>
     spec.volumes.map((one) => fullVolumeName(volumeOwner(id, service), one)),
   );
-  const used = new UsedVolumes(store);
+  const used = new UsedVolumes(ofMachine);
   for (const volume of new Set(volumes)) {
     const [folder, id] = [join(path, 'volumes', volume), createVolumeId()];
     await makePrivateDirectory(dirname(folder));

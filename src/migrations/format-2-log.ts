@@ -7,6 +7,7 @@ import type { ResourceRequest } from '../core/model/requests.ts';
 import type { ReplicaRecord } from '../core/model/views/replicas.ts';
 import type { Command } from '../core/orchestrator/state/commands.ts';
 import type { ChildState, ResourceRecord } from '../core/orchestrator/state/records.ts';
+import type { Format2Formations } from './format-2-formations.ts';
 import type { Format2Decision, Format2Instance } from './format-2-placements.ts';
 import type { Format2Spec } from './format-2-specs.ts';
 import type { VolumeSet } from './format-4-data.ts';
@@ -45,7 +46,7 @@ export interface Format2State {
   remembered: [key: string, answer: unknown][];
   objects: unknown;
   tasks: { triggers: { handledMs: number }[] };
-  formations: { clusters: { formation: { cluster: string } }[] };
+  formations: Format2Formations;
   parentAccess: AccessEntry[];
   parentContents: NodeContents[];
   parentPublished: PublishedPort[];
@@ -55,26 +56,17 @@ export interface Format2State {
 export type Format2Request =
   | ResourceRequest
   | ({ type: 'applyService' } & Named)
-  | { type: 'applyTopologies'; items: Named[] }
   | { type: 'rollbackService'; name: string; to?: number }
   | { type: 'deleteService'; name: string }
-  | { type: 'dissolveTopology' | 'orphanTopology'; name: string }
   | { type: 'deleteVolume'; owner: string; name: string; child: string }
   | { type: 'removeChild'; child: string };
 
-type Unchanged = 'foundGroup' | 'initialise' | 'recovered';
+type Unchanged = 'cleanUp' | 'form' | 'foundGroup' | 'initialise' | 'ownFormation' | 'recovered';
 
 export type Format2Command =
   | Extract<Command, { type: Unchanged | `parent${'Access' | 'Contents' | 'Published'}` }>
   | { type: 'request'; request: Format2Request; idempotencyKey?: string }
   | { type: 'decide'; decisions: Format2Decision[] }
-  | {
-      type: 'form';
-      steps: (
-        | { do: 'found'; cluster: { name: string } }
-        | { do: 'forgetCluster'; cluster: string }
-      )[];
-    }
   | {
       type: 'parentDesired';
       all: boolean;

@@ -8,7 +8,6 @@ import { must } from '../core/base/assert.ts';
 import { parentKey } from '../core/base/parent-key.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import { extensible } from '../core/model/compatibility.ts';
-import { CodedError } from '../core/model/errors.ts';
 import type { ClientRequest, ResourceRequest } from '../core/model/requests.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
 import { changeOf } from '../core/model/spec/spec-change.ts';
@@ -20,6 +19,7 @@ import type { Command, Decision } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { FEATURE_STATE } from '../features/state.ts';
+import { convertFormations, convertStep, type Format2Formations } from './format-2-formations.ts';
 import type { Format2Command, Format2Request, Format2State } from './format-2-log.ts';
 import { type Format2Decision, Placements } from './format-2-placements.ts';
 import {
@@ -33,6 +33,8 @@ import { convertData } from './format-4-data.ts';
 
 /** Entries that are not imported may have used instance numbers and versions of objects. */
 const SKIPPED_NUMBERS = 100_000;
+/** The end of the epoch of an imported log. */
+export const IMPORTED_EPOCH = '-5';
 /** A cluster had one service for each instance of its parent, keyed by this and the id. */
 const PARENT = parentKey('');
 
@@ -41,6 +43,8 @@ const SAME_REQUESTS = new Set([
   ...['registerChild', 'cordonChild', 'drainChild', 'labelNode', 'createToken', 'revokeToken'],
   ...['registerReplica', 'setReplicaRole', 'moveReplica'],
   ...['deleteResource', 'scaleService', 'setObjects', 'deleteObjects'],
+  ...['applyTopologies', 'promoteTopology', 'revertTopology', 'dissolveTopology', 'orphanTopology'],
+  ...['foundCluster', 'reportFormationProblem'],
 ]);
 
 interface Version {
@@ -59,7 +63,6 @@ interface OwnService {
   rollback?: { readonly to: ServiceSpec; readonly until: ServiceSpec | undefined };
 }
 
-/** Throws a CodedError if the orchestrator has formed clusters. */
 export function importState(snapshot: Format2State | null, entries: readonly string[], hash: Hash) {
   const importer = new StateImporter(hash);
   if (snapshot) importer.readSnapshot(snapshot);
@@ -73,7 +76,6 @@ class StateImporter {
   readonly #services = new Map<string, OwnService>();
   /** The parent's instances, by id. */
   readonly #assigned = new Map<string, { service: string; spec: Format2Spec }>();
-  readonly #formed = new Set<string>();
   readonly #requestKeys = new Set<string>();
   readonly #placements = new Placements((key) => {
     const sent = key.startsWith(PARENT) ? this.#assigned.get(key.slice(PARENT.length)) : undefined;
@@ -105,14 +107,17 @@ class StateImporter {
     state.parentImageRetentionMs = old.parentImageRetentionMs;
     this.#hasParent = old.upstream !== null;
     for (const [key] of old.remembered) this.#requestKeys.add(key);
-    for (const { formation } of old.formations.clusters) this.#formed.add(formation.cluster);
+    this.#part('formations').restore(convertFormations(old.formations));
+    // Declaring a topology would begin an operation.
+    const topologies = old.resources.filter(({ kind }) => kind === 'Topology');
+    for (const one of topologies) state.putResource(one);
 
     // A quota may be below what its namespace uses, so it comes last.
     const namespaces = old.resources.filter(({ kind }) => kind === 'Namespace');
     for (const one of namespaces)
       this.#declareResource({ ...one, spec: { ...(one.spec as object), quota: undefined } });
     const declarations = [
-      ...old.resources.flatMap((one) => (namespaces.includes(one) ? [] : one)),
+      ...old.resources.filter((one) => !namespaces.includes(one) && !topologies.includes(one)),
       ...old.services.filter(({ deleting }) => !deleting),
     ];
     // Resources refer to each other, so a refused one is tried again after the others.
@@ -161,7 +166,11 @@ class StateImporter {
     switch (command.type) {
       case 'initialise':
         // With another epoch, each child is sent its whole desired state.
-        this.#apply({ type: 'initialise', name: command.name, epoch: `${command.epoch}-5` });
+        this.#apply({
+          type: 'initialise',
+          name: command.name,
+          epoch: command.epoch + IMPORTED_EPOCH,
+        });
         return;
       case 'recovered':
         for (const id of this.#state.replicas.keys())
@@ -179,11 +188,15 @@ class StateImporter {
           this.#placements.follow(decision, atMs);
         }
         return;
-      case 'form':
-        for (const step of command.steps) {
-          if (step.do === 'found') this.#formed.add(step.cluster.name);
-          if (step.do === 'forgetCluster') this.#formed.delete(step.cluster);
-        }
+      case 'form': {
+        const children = [...this.#state.children.keys()];
+        this.#apply({ type: 'form', steps: command.steps.map(convertStep) });
+        for (const child of children)
+          if (!this.#state.children.has(child)) this.#placements.removeChild(child);
+        return;
+      }
+      case 'cleanUp':
+        this.#apply({ ...command, steps: command.steps.filter((one) => one.do === 'endOrphans') });
         return;
       case 'parentDesired':
         this.#hasParent = true;
@@ -192,6 +205,7 @@ class StateImporter {
         for (const sent of command.set) this.#assigned.set(sent.id, sent);
         return;
       case 'foundGroup':
+      case 'ownFormation':
       case 'parentAccess':
       case 'parentContents':
       case 'parentPublished':
@@ -223,13 +237,6 @@ class StateImporter {
       case 'applyResource':
         this.#declareResource(request);
         return;
-      case 'applyTopologies':
-        for (const item of request.items) this.#declareResource({ ...item, kind: 'Topology' });
-        return;
-      case 'dissolveTopology':
-      case 'orphanTopology':
-        this.#state.removeResource('Topology', request.name);
-        return;
       case 'deleteVolume':
         this.#placements.deleteVolume(request);
         return;
@@ -241,7 +248,6 @@ class StateImporter {
           return;
         this.#state.children.delete(request.child);
         this.#placements.removeChild(request.child);
-        this.#formed.delete(request.child);
         return;
       default: {
         const same = request as ClientRequest & Partial<Record<string, string>>;
@@ -326,12 +332,8 @@ class StateImporter {
   }
 
   finish(): { state: OrchestratorState; omissions: Omission[] } {
-    if (this.#formed.size > 0)
-      throw new CodedError(
-        'data_dir_format',
-        `formed clusters cannot be imported from format 2: ${[...this.#formed].join(', ')}`,
-        [{ field: '', message: 'with the previous version, delete their topologies' }],
-      );
+    const formations = this.#part('formations');
+    formations.restore(convertFormations(formations.toJSON() as Format2Formations));
     for (const [name, service] of this.#services) this.#keepRollback(name, service);
     const set = [...this.#assigned].flatMap(([id, { service, spec: declared }]) => {
       const [spec, subject] = [this.#parse(declared), `instance/${id}`];

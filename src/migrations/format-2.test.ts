@@ -162,15 +162,6 @@ test('a schedule does not repeat its earlier starts', async () => {
   expect(state.part(TaskQueue).triggers.handledMsOf('report')).toBe(LATER_MS);
 });
 
-test('formed clusters are refused until they are gone', async () => {
-  const found = { type: 'form', steps: [{ do: 'found', cluster: { name: 'edge' } }] };
-  await expect(importLog('root', found)).rejects.toThrow(/formed clusters .* edge/);
-  await importLog('root', found, {
-    type: 'form',
-    steps: [{ do: 'forgetCluster', cluster: 'edge' }],
-  });
-});
-
 interface StartOptions {
   readonly isOnTrial?: boolean;
   readonly settings?: Partial<Profile>;
@@ -233,20 +224,19 @@ test('conversion/import-keeps-original: a power cut at any step only delays the 
   }
 });
 
-test.each<[string, StartOptions]>([
-  ['tendril upgrade cannot convert', { isOnTrial: true }],
-  ['etcd cannot be imported', { settings: { log: { address: 'etcd://127.0.0.1:9/shop' } } }],
-  ['its group also has', { settings: { uid: '0123456789abcdef' } }],
-])('a refusal leaves format 2 as it is: %s', async (message, options) => {
-  const path = unpack('ulm');
-  const describe = () => [
-    read(path, 'format.json'),
-    ...['log', 'documents'].map((one) => filesOf(join(path, one))),
-  ];
-  const before = describe();
-  await expect(start(path, options)).rejects.toThrow(message);
-  expect(describe()).toEqual(before);
-});
+test.each<[string, StartOptions]>([['tendril upgrade cannot convert', { isOnTrial: true }]])(
+  'a refusal leaves format 2 as it is: %s',
+  async (message, options) => {
+    const path = unpack('ulm');
+    const describe = () => [
+      read(path, 'format.json'),
+      ...['log', 'documents'].map((one) => filesOf(join(path, one))),
+    ];
+    const before = describe();
+    await expect(start(path, options)).rejects.toThrow(message);
+    expect(describe()).toEqual(before);
+  },
+);
 
 test('format 3 is refused, with the formats that can be read', async () => {
   const path = unpack('graz-1');

@@ -14,6 +14,7 @@
  *  - conversion/one-replica: Only the log of a group's only voter is kept. Replicas have their
  *    snapshots at different entries, so each would arrive at another state. Any other replica
  *    starts as a learner, and only in a trial, which passes once the voter has sent its log.
+ *    Format 2 has no trial, so the operator has to leave the group with one voter.
  */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
@@ -57,6 +58,10 @@ const SOURCE_FILE = 'source';
 const SOURCE_BYTES = 256;
 
 const USE_UPGRADE = 'install the previous version again, and run tendril upgrade';
+const DEMOTE_OTHERS =
+  'with the previous version and all replicas connected, run tendril node demote for all voters but one; upgrade that one first, and then the others; promote them again';
+const SET_ONE_VOTER =
+  'with the previous version and all members connected, set voters: 1 in the topology, with the rolling strategy, until they are upgraded';
 const REMOVE_OTHERS =
   'with the previous version, remove all replicas but one; upgrade it; then let the others join again';
 
@@ -80,22 +85,16 @@ export async function migrateDirectory(
   // A free node keeps the log of its formed cluster in a folder with a profile of its own.
   const cluster = join(path, 'cluster');
   const inCluster = await readProfile(new FileStore(join(cluster, 'documents')));
-  const log = inCluster
-    ? new LogMigration(components, cluster, inCluster)
-    : new LogMigration(components, path, profile);
+  const home = inCluster ? cluster : path;
+  const log = new LogMigration(components, home, inCluster ?? profile);
   try {
     if (migration === 'due') {
       if (format === IMPORTED_FORMAT) {
         const { prepareImport } = await import('./format-2-directory.ts');
         const prepareLog = (convert: ConvertLog) =>
           log.prepare(convert, { isOnTrial, isImport: true });
-        await prepareImport(components.logger, {
-          path,
-          profile,
-          isOnTrial,
-          dockerHost,
-          prepareLog,
-        });
+        const init = { path, home, profile, isOnTrial, dockerHost, prepareLog };
+        await prepareImport(components.logger, init);
       } else await log.prepare(convertFormat4, { isOnTrial, isImport: false });
       if (isOnTrial) return;
       await writeFormat(path, { isMigrating: true });
@@ -111,14 +110,15 @@ export async function migrateDirectory(
   }
 }
 
-type ConvertLog = (log: LogContent) => OrchestratorState;
+/** Returns null if another replica has converted the log. */
+type ConvertLog = (log: LogContent) => OrchestratorState | null;
 
 const convertFormat4: ConvertLog = ({ entries, snapshot }) =>
   convertState(JSON.parse(snapshot ?? 'null'), entries, sha256);
 
 interface Preparation {
   readonly isOnTrial: boolean;
-  /** The log has format 2, whose replicas cannot follow a converted voter. */
+  /** The log has format 2. */
   readonly isImport: boolean;
 }
 
@@ -151,11 +151,12 @@ class LogMigration {
     const mayReuse = !isImport && (isFollower || !isOnTrial);
     if (mayReuse && copied && Buffer.from(copied).toString() === source) return;
     await this.#discardCopy();
-    if (!old) return;
-    const state = convert(old);
-    if (this.#etcd || isImport)
-      this.#refuseGroup([...old.membership, ...state.replicas.values()], REMOVE_OTHERS);
-    if (isFollower && !isOnTrial) this.#refuseGroup(old.membership, USE_UPGRADE);
+    const state = old && convert(old);
+    if (!old || !state) return;
+    const group = this.#etcd ? [...state.replicas.values()] : old.membership;
+    if (isImport) this.#requireOneVoter(group);
+    else if (this.#etcd) this.#refuseGroup(group, REMOVE_OTHERS);
+    else if (isFollower && !isOnTrial) this.#refuseGroup(group, USE_UPGRADE);
     await makePrivateDirectory(this.#draft);
     await writeLog(join(this.#draft, 'log'), isFollower ? headOfLearner(old, uid) : old, state);
     this.#done('wrote the converted log');
@@ -208,6 +209,15 @@ class LogMigration {
     // A replica that has only just joined would receive the log of its group.
     if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile), REMOVE_OTHERS);
     return null;
+  }
+
+  /** A learner with a log of its own may go first. It then waits for the voter's log. */
+  #requireOneVoter(group: readonly Replica[]): void {
+    const { formation, uid } = this.#profile;
+    const voters = group.filter(({ role }) => role === 'voter');
+    const mayFollow = !this.#etcd && group.some(({ id }) => id === uid);
+    if (voters.length > 1 || !mayFollow)
+      this.#refuseGroup(voters, formation ? SET_ONE_VOTER : DEMOTE_OTHERS);
   }
 
   #refuseGroup(

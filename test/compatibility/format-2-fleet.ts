@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { readRecorded } from '../formats/recorded.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { buildCommit } from '../rig/earlier-release.ts';
-import { TendrilProcess } from '../rig/tendril-process.ts';
+import { PROGRAM, SERIAL_FLAGS, TendrilProcess } from '../rig/tendril-process.ts';
 import {
   addOrchestrator,
   copyAtPowerCut,
@@ -70,6 +70,19 @@ export function applyAll(fleet: Deployment, documents: object[], flags = '', con
   const text = documents.map((one) => JSON.stringify(one)).join('\n---\n');
   writeFileSync(join(fleet.directory, 'manifest.yaml'), text);
   return run(fleet, `apply -f manifest.yaml ${flags}`.trim(), context);
+}
+
+/** It runs only once every node follows the root again. */
+export function applyProbe(fleet: Deployment, replicas: number | string = 'per-site') {
+  const spec = { runtime: 'process', command: ['sleep', '1d'], replicas };
+  return applyAll(fleet, [manifest('Service', 'probe', spec)], '--wait');
+}
+
+/** Starts this checkout on the node's data directory. */
+export async function switchTo(node: TendrilProcess): Promise<void> {
+  await node.kill();
+  node.program = PROGRAM;
+  await node.start(SERIAL_FLAGS);
 }
 
 /** `volume` is a node and an owner, such as `ulm/till.1`. */
@@ -154,7 +167,7 @@ async function declare(fleet: Deployment): Promise<void> {
 }
 
 /** An orchestrator takes a snapshot after 8 MiB of entries. These compress to almost nothing. */
-async function forceSnapshot(fleet: Deployment, orchestrator: string): Promise<void> {
+export async function forceSnapshot(fleet: Deployment, orchestrator: string): Promise<void> {
   const names = ['a', 'b', 'c', 'd'].map((letter) => `ballast-${letter}`);
   for (const filler of 'rstuvwxyz') {
     const data = { A: filler.repeat(125_000), B: filler.repeat(125_000) };

@@ -12,6 +12,8 @@ import type { Keys } from './keys.ts';
 import type { EtcdMap, KeyValue, Page } from './map.ts';
 
 const FORMAT_VERSION = 2;
+/** Has the same keys. The import of data format 2 converts its contents. */
+const IMPORTED_VERSION = 1;
 
 const formatSchema = z.object({ version: z.number(), id: z.string() });
 const leaderSchema = z.object({ id: z.string(), name: z.string(), process: z.string() });
@@ -161,7 +163,7 @@ export function pieceCount(bytes: number): number {
 function readFormat(item: KeyValue | undefined): string | null {
   if (item === undefined) return null;
   const { version, id } = parsed(item, formatSchema);
-  if (version !== FORMAT_VERSION)
+  if (version !== FORMAT_VERSION && version !== IMPORTED_VERSION)
     throw new CodedError('etcd_foreign', `${item.key} has format version ${version}`);
   return id;
 }

@@ -1,10 +1,13 @@
 /** This checkout starts on the data directories of the real commit 03d7791. */
+import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { AuthorityView } from '../../../src/services/authority/core/schema.ts';
 import {
   addWorker,
   applyAll,
+  applyProbe,
   createOldFleet,
   FORMAT_2_COMMIT,
   manifest,
@@ -14,6 +17,7 @@ import {
   SETTINGS,
   service,
   startOldFleet,
+  switchTo,
   till,
 } from '../../compatibility/format-2-fleet.ts';
 import {
@@ -26,12 +30,7 @@ import {
 import { Deployment } from '../../rig/deployment.ts';
 import { startDockerRig } from '../../rig/docker.ts';
 import { BUILD_LIMIT_MS, buildCommit } from '../../rig/earlier-release.ts';
-import {
-  ensureBuilt,
-  PROGRAM,
-  SERIAL_FLAGS,
-  type TendrilProcess,
-} from '../../rig/tendril-process.ts';
+import { ensureBuilt } from '../../rig/tendril-process.ts';
 
 const LONG_MS = 400_000;
 const RUNNING = ['ulm/till.1', 'graz-1/till.1', 'graz-1/ledger.1'];
@@ -41,18 +40,6 @@ beforeAll(async () => {
   await ensureBuilt();
   oldProgram = (await buildCommit(FORMAT_2_COMMIT)).program;
 }, BUILD_LIMIT_MS);
-
-async function switchTo(node: TendrilProcess, program = PROGRAM): Promise<void> {
-  await node.kill();
-  node.program = program;
-  await node.start(SERIAL_FLAGS);
-}
-
-/** It runs only once every node follows the root again. */
-function applyProbe(fleet: Deployment): Promise<string> {
-  const spec = { runtime: 'process', command: ['sleep', '1d'], replicas: 'per-site' };
-  return applyAll(fleet, [manifest('Service', 'probe', spec)], '--wait');
-}
 
 async function openRecorded(): Promise<Deployment> {
   const archive = await readOldFleet();
@@ -89,13 +76,49 @@ test(
       expect.objectContaining({ msg: 'not imported from format 2', subject: 'service/ledger' }),
     );
 
-    const rotation = await fleet.cli('--context', 'root', 'authority', 'rotate');
-    expect(rotation.stderr).toContain('cannot certify a successor');
-
     // Nothing but its volume sends the deleted service back to graz.
     await applyAll(fleet, [service('archive', {}), till('4')], '--wait');
     expect(readStarts(fleet, 'graz-1/archive.1')).toEqual(['1 EUR key tea=3', '1 EUR key tea=3']);
     expect(readStarts(fleet, 'ulm/till.1')).toEqual([...(expected[0] ?? []), '4 EUR key tea=3']);
+  },
+  LONG_MS,
+);
+
+test(
+  'an imported CA is rotated, and a site that was offline catches up after two rotations',
+  async () => {
+    const fleet = await openRecorded();
+    for (const name of ['root', 'graz', 'graz-1']) await fleet.node(name).start();
+    await fleet.enter(fleet.root, 'root');
+    const untilPending = (names: string[]) =>
+      expect
+        .poll(
+          async () => {
+            const view: AuthorityView = JSON.parse(await run(fleet, 'authority status -o json'));
+            return view.pending.map(({ name }) => name);
+          },
+          { timeout: WAIT_MS },
+        )
+        .toEqual(names);
+    const readCa = (name: string) =>
+      readFileSync(join(fleet.node(name).directory, 'documents/parent-ca.pem'), 'utf8');
+    const imported = readCa('ulm');
+    await expect.poll(() => run(fleet, 'get sites'), { timeout: WAIT_MS }).toMatch(/graz +healthy/);
+    await run(fleet, 'backup setup --key recovery.key --to graz');
+    for (const _ of [1, 2]) {
+      await run(fleet, 'authority rotate');
+      await untilPending(['ulm']);
+    }
+    await fleet.node('ulm').start();
+    await untilPending([]);
+    expect(readCa('ulm')).toBe(readCa('graz'));
+    expect(readCa('ulm')).not.toBe(imported);
+    expect(new Date(new X509Certificate(readCa('ulm')).validTo).getUTCFullYear()).toBe(9999);
+
+    // The secret was sealed with the imported key.
+    await applyAll(fleet, [till('4')], '--wait');
+    for (const volume of ['ulm/till.1', 'graz-1/till.1'])
+      expect(readStarts(fleet, volume).at(-1)).toBe('4 EUR key tea=3');
   },
   LONG_MS,
 );

@@ -168,7 +168,10 @@ function chooseVoter(replicas: readonly ReplicaView[]): ReplicaView {
 /** Its topology would undo each demotion. Release 0.1.0 reveals such a cluster only this way. */
 function explainFormedCluster(error: unknown): never {
   if (!(error instanceof CodedError && error.message.includes('a formed cluster'))) throw error;
-  throw new CodedError('conflict', 'set voters: 1 in its topology until this cluster is upgraded');
+  throw new CodedError(
+    'conflict',
+    'set voters: 1 in its topology, with the rolling strategy, until this cluster is upgraded',
+  );
 }
 
 function toObstacle(error: unknown): GroupObstacle {
