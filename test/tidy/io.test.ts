@@ -24,6 +24,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'directory-lock.ts': 'a listening socket',
   'fetch.ts': 'resumable downloads',
   'files.ts': 'moves a file of a backup into place after a resumable transfer',
+  'format-2-volumes.ts': 'moves folders with data into a volume',
   'image-volumes.ts': 'folders',
   'kept-backups.ts': 'moves the earlier backups along to their next names',
   'layer-store.ts': 'folders',

@@ -72,8 +72,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     await updateOwnSpares(store);
     if (directory.migration !== null) {
       const { migrateDirectory } = await import('../../migrations/migrate-directory.ts');
-      const { dockerHost } = options;
-      await migrateDirectory({ clock, logger }, { ...context, directory, dockerHost, profile });
+      await migrateDirectory({ clock, logger }, { ...options, ...context, directory, profile });
     }
     const problem = tokenProblem(options);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
