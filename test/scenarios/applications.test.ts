@@ -394,15 +394,23 @@ describe('with values of sites', () => {
       return fleet;
     }
 
-    it.each<[string, (fleet: ApplicationFleet) => Promise<unknown>, Versions]>([
-      ['a restart of web', (fleet) => restart(fleet, 'shop-web'), { web: '2a' }],
-      ['a value of web', (fleet) => setValues(fleet, { DB: 'a', WEB: 'b' }), { web: '2b' }],
-      ['a version with the old web', (fleet) => fleet.apply({ ...NEW, web: '1' }), { web: '1' }],
-    ])('applications/retry-together: %s updates till too', async (_, change, expected) => {
+    it('applications/retry-together: a version with the old web updates till too', async () => {
       const fleet = await rollBack();
-      await change(fleet);
+      await fleet.apply({ ...NEW, web: '1' });
       await fleet.run(20 * SECOND);
-      expect(fleet.versions()).toEqual({ db: 'a', till: '2', ...expected });
+      expect(fleet.versions()).toEqual({ db: 'a', till: '2', web: '1' });
+    });
+
+    it('waves/rollback-is-wanted: a restart or a value of web keeps the rollback', async () => {
+      const fleet = await rollBack();
+      const holds = () => expect(fleet.versions()).toEqual({ db: 'a', till: '1', web: '1' });
+      const starts = fleet.scenario.starts();
+      await restart(fleet, 'shop-web');
+      await fleet.run(20 * SECOND);
+      holds();
+      await setValues(fleet, { DB: 'a', WEB: 'b' });
+      await fleet.run(20 * SECOND, holds);
+      expect(fleet.scenario.starts()).toBe(starts + 1);
     });
 
     it('a restart or a value of db, good or bad, updates only db', async () => {

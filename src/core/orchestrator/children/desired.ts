@@ -146,13 +146,15 @@ function fieldsForCluster(
   const { application, sameReleaseSince = version } = service;
   const { addition, target } = placementHintsOf(state, instance);
   const { selfOrganising } = state.specOf(instance);
+  const isRestarted =
+    (instance.stays === 'rolledBack' ? service.generation : sentGenerationOf(instance)) >= restart;
   return {
     version,
     ...(activation && { activation }),
     ...(orders && { orders }),
     ...(instance.skips && { skips: instance.skips }),
     // Pass a restart on only once the rollout has reached this instance.
-    ...(sentGenerationOf(instance) >= restart && { restart }),
+    ...(isRestarted && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),

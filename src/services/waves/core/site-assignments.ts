@@ -20,12 +20,12 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { assignedVersion, sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { releaseOf } from '../../../releases/core/numbers.ts';
+import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
 import { currentSpecOf, isOutdatedInstance } from '../../applications/core/members.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { currentVersion } from '../../rollouts/core/versions.ts';
+import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
@@ -122,6 +122,8 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
   }
   if (keepsRequestedRollback(update)) {
     instance.stays = 'rolledBack';
+    if (service.restartedAt === service.generation)
+      reviseAssignment(state, instance, update.changes);
     return { ...instance.orders, pins };
   }
   const isBehind =
@@ -149,7 +151,11 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
 /** Whether the current generation has only new settings (waves/rollback-is-wanted). */
 function keepsRequestedRollback({ instance, service, state }: AssignmentUpdate): boolean {
   if (!instance.rollback?.isRequested || instance.generation === service.generation) return false;
-  return releaseOf(state, service) === instance.release;
+  const entry = entriesOf(state, subjectOf(service)).at(-1);
+  if (!entry || entry.version !== instance.release) return false;
+  // A person who returns all sites to the release means this one too, but a failure does not.
+  const isSameEntry = (entry.generations[service.key] ?? 0) <= instance.generation;
+  return isSameEntry || instance.stays === 'rolledBack' || isFallback(currentVersion(service));
 }
 
 function renewValues(update: AssignmentUpdate, generation: number): void {
