@@ -219,6 +219,33 @@ test('all own nodes of a per-node application return, and leave the site alone',
   expect([fleet.running(), fleet.view.state]).toEqual(['b:22 root:2222', 'halted']);
 });
 
+describe.each(['wave', 'window'])('a release that waits for its %s', (gate) => {
+  test.each(['update', 'rollback'])('lets the own nodes finish their %s', async (change) => {
+    const fleet = await WaveFleet.start(['root', 'b'], {});
+    await fleet.release('2', change === 'update' ? 0 : 25, ['db', 'till', 'web']);
+    if (change === 'rollback') await fleet.send({ type: 'rollbackApplication', name: 'shop' }, 0);
+    const isStopping = () =>
+      fleet.context.state.instancesOf('shop-db').some(({ leaving }) => leaving === 'updating');
+    await fleet.world.until(isStopping, 30_000, 'the switch begins');
+    fleet.common =
+      gate === 'wave'
+        ? { rollout: { waves: [{ name: 'first', sites: 'name=b', soak: '1h' }] } }
+        : {};
+    const maintenanceWindows = [
+      {
+        from: new Date(fleet.root.clock.nowMs() + 36e6).toISOString().slice(11, 16),
+        to: new Date(fleet.root.clock.nowMs() + 38e6).toISOString().slice(11, 16),
+      },
+    ];
+    if (gate === 'window') await fleet.declare('root', { timeZone: 'UTC', maintenanceWindows });
+    await fleet.release('3', 30, ['db', 'other']);
+    expect([fleet.versionsAt('root'), fleet.versionsAt('b')]).toEqual([
+      change === 'update' ? '2 2 2' : '1 1',
+      '3 3',
+    ]);
+  });
+});
+
 // The same tests run for a site, so that the two cannot differ.
 describe.each(['root', 'a'])('the maintenance window of %s', (site) => {
   const ports = [{ name: 'http', hostPort: 8080 }];

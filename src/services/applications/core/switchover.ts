@@ -179,7 +179,9 @@ export function stopRemovedMember(plan: ServicePlan): void {
 export function hasSwitched(plan: ServicePlan, successor: InstanceRecord): boolean {
   const { context, service } = plan;
   // No other step would end this replacement before the next switch, which has to wait for it.
-  if (plan.isBeforeSwitch(successor) && successor.generation === plan.servingGeneration)
+  const isServing =
+    plan.isBeforeSwitch(successor) && successor.generation === plan.servingGeneration;
+  if (isServing || (successor.stays === 'behind' && isLocalPlace(context.state, successor.child)))
     return plan.isReady(successor);
   return (
     plan.hasSiblings &&

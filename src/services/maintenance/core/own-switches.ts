@@ -7,13 +7,18 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { isUndone } from '../../../core/model/rollouts/orders.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { findHistory } from '../../../releases/core/history.ts';
-import { isColocated, ownSpecOf } from '../../applications/core/members.ts';
+import { currentSpecOf, isColocated, ownSpecOf } from '../../applications/core/members.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
-import { ownGenerationOf, ownPinOf } from '../../waves/core/own-release.ts';
+import {
+  isOnOwnNodes,
+  ownFallbackOf,
+  ownGenerationOf,
+  ownPinOf,
+} from '../../waves/core/own-release.ts';
 import type { RolloutRecord } from '../../waves/core/records.ts';
 import { RolloutTable, servicesOfRollout, subjectOfRollout } from '../../waves/core/records.ts';
 import { findHold } from './holds.ts';
@@ -41,8 +46,7 @@ export function followOwnSwitch(state: OrchestratorState, rollout: RolloutRecord
 /** The generation that the own nodes have started last or are committed to start, or 0. */
 function findServing(state: OrchestratorState, service: ServiceRecord): number {
   const started = ownInstancesOf(state, service).findLast(
-    ({ isStaging, replaces }) =>
-      !isStaging || (replaces !== null && state.instances.get(replaces)?.leaving !== null),
+    (one) => !one.isStaging || hasTakenOver(state, one),
   );
   return service.pendingSwitch?.from ?? started?.generation ?? 0;
 }
@@ -52,7 +56,7 @@ function isArrivingHere(state: OrchestratorState, service: ServiceRecord): boole
   return !!service.isArriving && !isAbsent(spec) && (isForEachPlace(spec) || isColocated(spec));
 }
 
-/** Whether the own nodes leave a release that has failed or was rolled back, which never waits. */
+/** Whether the own nodes leave a failed or undone release, or finish a switch. Neither waits. */
 function isReturn(
   state: OrchestratorState,
   rollout: RolloutRecord,
@@ -60,8 +64,40 @@ function isReturn(
 ): boolean {
   const pin = ownPinOf(state, rollout);
   if (pin) return pin.version < (findHistory(state, subjectOfRollout(rollout))?.active ?? 0);
-  if (rollout.ownVerdict?.failure !== undefined) return true;
+  if (rollout.ownFinishing || rollout.ownVerdict?.failure !== undefined) return true;
   return rollout.members.some(({ key, undone }) => isUndone(serving.get(key) ?? 0, { undone }));
+}
+
+/**
+ * Returns the rollout with the switch that the own nodes are in the middle of, if its own version
+ * may have to wait (maintenance/no-overlapping-switches).
+ */
+export function withUnfinishedSwitch(
+  state: OrchestratorState,
+  before: RolloutRecord | undefined,
+  rollout: RolloutRecord,
+): RolloutRecord {
+  const isNew = before !== undefined && before.members !== rollout.members;
+  const mayWait =
+    isNew && rollout.cause !== 'rollback' && (rollout.policy || rootScheduleOf(state));
+  if (!mayWait && !rollout.ownFinishing) return rollout;
+  const members = servicesOfRollout(state, rollout);
+  const own = members
+    .flatMap(({ key }) => state.instancesOf(key))
+    .filter((one) => isOnOwnNodes(state, one));
+  const staged = own.filter(({ isStaging, leaving }) => isStaging && leaving === null);
+  if (staged.length === 0)
+    return rollout.ownFinishing ? { ...rollout, ownFinishing: undefined } : rollout;
+  const hasBegun =
+    own.some(({ leaving }) => leaving === 'updating') ||
+    staged.some((one) => hasTakenOver(state, one));
+  if (!mayWait || !hasBegun || !members.map(currentSpecOf).every(isForEachPlace)) return rollout;
+  const wanted = before.ownVerdict?.failure ? ownFallbackOf(before) : before.members;
+  return { ...rollout, ownFinishing: before.ownFinishing ?? wanted };
+}
+
+function hasTakenOver(state: OrchestratorState, { replaces }: InstanceRecord): boolean {
+  return replaces !== null && state.instances.get(replaces)?.leaving !== null;
 }
 
 /** Whether the trial has to wait for the root's own nodes, as it would for a site's window. */

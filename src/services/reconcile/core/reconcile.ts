@@ -134,6 +134,7 @@ function reconcileGroup(plan: ServicePlan): void {
   supplyEmptySites(plan);
   makeWayForRepairs(plan);
   if (isAbsent(plan.servingSpec)) {
+    if (plan.service.owner === 'user') finishReplacements(plan); // held own nodes still run it
     stopRemovedMember(plan);
     supplyRemovedMember(plan);
     updateOutdated(plan);

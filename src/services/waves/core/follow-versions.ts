@@ -18,6 +18,7 @@ import { entriesOf, revisionsIn } from '../../../releases/core/history.ts';
 import { currentSpecOf, isRemoved } from '../../applications/core/members.ts';
 import { APPLICATION_KIND } from '../../applications/core/records.ts';
 import { isOfParent } from '../../applications/core/site-history.ts';
+import { withUnfinishedSwitch } from '../../maintenance/core/own-switches.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, differsOnlyInRows } from '../../values/core/child-specs.ts';
 import { clusterOfInstance } from './orders.ts';
@@ -52,7 +53,8 @@ export function followRollouts(state: OrchestratorState, atMs: number, changes: 
     if (members.some(({ key }) => removed.has(key))) add({ kind, name });
   for (const [subject, target] of targets) {
     const before = bySubject.get(subject);
-    const after = deriveRollout(state, target, before, atMs);
+    const derived = deriveRollout(state, target, before, atMs);
+    const after = derived && withUnfinishedSwitch(state, before, derived);
     if (!after) bySubject.delete(subject);
     else if (after !== before) storeRollout(state, after, changes);
   }

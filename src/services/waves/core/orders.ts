@@ -161,7 +161,9 @@ export function keptOwnGeneration(state: OrchestratorState, service: ServiceReco
   if (service.owner === 'parent' || activationIn(ordersOf(state, service)) !== 'held')
     return undefined;
   if (service.pendingSwitch || ownGenerationOf(state, service) !== undefined) return undefined;
-  const generation = previousGenerationOf(state, service);
+  const { ownFallback } = rolloutOf(state, service) ?? {};
+  const { generation = previousGenerationOf(state, service) } =
+    ownFallback?.find(({ key }) => key === service.key) ?? {};
   const spec = service.specs.get(generation);
   return spec && !isAbsent(spec) ? generation : null;
 }

@@ -1,6 +1,6 @@
 /**
  * The release that the own nodes of the declaring orchestrator should run. Like a site, they leave
- * the current one if they are pinned, or if it has failed there.
+ * the current one if they are pinned, if it has failed there, or to finish an earlier switch.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -30,6 +30,7 @@ export function ownGenerationOf(state: OrchestratorState, service: ServiceRecord
   const rollout = service.owner === 'user' ? rolloutOf(state, service) : undefined;
   const members =
     ownPinOf(state, rollout)?.members ??
+    rollout?.ownFinishing ??
     (rollout?.ownVerdict?.failure === undefined ? undefined : ownFallbackOf(rollout));
   if (!members || !isForEachPlace(must(service.specs.get(service.generation), 'current spec')))
     return undefined;

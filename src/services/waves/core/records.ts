@@ -70,6 +70,8 @@ export interface RolloutRecord extends RolloutTarget {
   readonly ownVerdict?: OwnVerdict | undefined;
   /** What has last worked on the own nodes, if that is not the members' `previous`. */
   readonly ownFallback?: SitePin['members'] | undefined;
+  /** The generations of an earlier switch, until the own nodes have finished it. */
+  readonly ownFinishing?: SitePin['members'] | undefined;
   /** The members' generations for which the own nodes' switch was last set up (own-switches.ts). */
   readonly ownWanted?: readonly number[] | undefined;
   /** An operator has approved the next wave. */
