@@ -70,7 +70,7 @@ function isReturn(
 
 /**
  * Returns the rollout with the switch that the own nodes are in the middle of, if its own version
- * may have to wait (maintenance/no-overlapping-switches).
+ * may have to wait (site/finish-first).
  */
 export function withUnfinishedSwitch(
   state: OrchestratorState,
