@@ -172,9 +172,9 @@ function takeLocks({ fleet: { world } }: ReleasingShop): LockingPrograms {
 }
 
 test('an urgent fix respects the lock of a program that is not ready', async () => {
-  const shop = await play({ site: 'a', maxLock: '1m' }, ['2 hangs', 5], ['3 3', 1]);
+  const shop = await play({ site: 'a', maxLock: '1m' }, ['2 hangs', 5]);
   const programs = takeLocks(shop);
-  await shop.play(['expedite', 90]);
+  await shop.play(['3 3', 1], ['expedite', 90]);
   expect(shop.versions).toBe('3 3');
   expect(programs.violations).toEqual([]);
 });

@@ -25,8 +25,6 @@ import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts'
 import { failureOf } from '../../services/rollouts/core/failures.ts';
 import { isOnCluster } from '../../services/rollouts/core/site-updates.ts';
 import { isJudgedAtSite } from '../../services/rollouts/core/site-versions.ts';
-import type { VersionVerdict } from '../../services/rollouts/core/update-progress.ts';
-import { judgeMembers } from '../../services/rollouts/core/update-progress.ts';
 import {
   currentVersion,
   isOnTrial,
@@ -40,6 +38,8 @@ import type { Gate, SiteRevisions, SwitchFacts, SwitchProgress } from './site.ts
 import { stepSite } from './site.ts';
 import { assignedGeneration, isLagging, siteRecordOf } from './site-record.ts';
 import { isSoaking } from './soak.ts';
+import type { ReleaseVerdict } from './verdict.ts';
+import { isFailure, judgeMembers } from './verdict.ts';
 import { servesUndoneVersion } from './wanted.ts';
 
 /** For this many deadlines, a rollback that has had to make way once may show no progress. */
@@ -106,17 +106,17 @@ class ObservedSite implements SwitchFacts {
     );
   }
 
-  get verdicts(): readonly VersionVerdict[] {
+  get verdicts(): readonly ReleaseVerdict[] {
     return this.#plan.isOwn ? [] : this.#read(judgeMembers);
   }
 
   get verdict(): SwitchFacts['verdict'] {
     const [first] = this.verdicts;
-    return first ? (first.do === 'failVersion' ? 'failed' : 'worked') : 'open';
+    return first ? (isFailure(first) ? 'failed' : 'worked') : 'open';
   }
 
-  get failure(): VersionVerdict {
-    const failure = this.verdicts.find((one) => one.do === 'failVersion');
+  get failure(): ReleaseVerdict {
+    const failure = this.verdicts.find(isFailure);
     if (failure) return failure;
     const { context, service } = this.#plan;
     const { generation, key } = must(membersWith(context.state, service).find(isOnTrial), 'trial');

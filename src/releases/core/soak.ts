@@ -14,7 +14,6 @@ import { membersWith } from '../../services/maintenance/core/switches.ts';
 import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
 import { failureOf } from '../../services/rollouts/core/failures.ts';
 import { isJudgedAtSite } from '../../services/rollouts/core/site-versions.ts';
-import type { VersionVerdict } from '../../services/rollouts/core/update-progress.ts';
 import {
   currentVersion,
   isOnTrial,
@@ -23,6 +22,7 @@ import {
 } from '../../services/rollouts/core/versions.ts';
 import { isInWaves } from '../../services/waves/core/orders.ts';
 import { isLagging } from './site-record.ts';
+import type { ReleaseVerdict } from './verdict.ts';
 
 function hasRunningWaves({ parentOrders }: ServiceRecord): boolean {
   return parentOrders?.waves === 'running';
@@ -59,7 +59,7 @@ function findSoakingMembers(state: OrchestratorState, service: ServiceRecord): S
 }
 
 /** Fails a version that has worked at this site and no longer does. */
-export function judgeSoak(plan: ServicePlan): VersionVerdict | null {
+export function judgeSoak(plan: ServicePlan): ReleaseVerdict | null {
   const { context, generation, service } = plan;
   if (!isSoaking(service) || generation !== service.generation) return null;
   // A program may be unready because its database is stopped, or is down without having changed.

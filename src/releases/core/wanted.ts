@@ -187,7 +187,7 @@ function findRejection(
   if (rejection?.cause === 'request' && isSameRelease) return rejection;
   const isRetry = ([{ wanted }, demand]: [ServiceRecord, WantedChange]) =>
     demand !== 'nothing' && !wanted?.isFallback;
-  if (demands.entries().some(isRetry)) return undefined;
+  if ([...demands].some(isRetry)) return undefined;
   // site/fallback-is-no-retry
   if (rejection && lagging.some((one) => demands.get(one) !== 'program')) return rejection;
   if (lagging.some((one) => isOnTrial(one) && isRollbackManual(one))) return undefined;

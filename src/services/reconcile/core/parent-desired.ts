@@ -49,7 +49,7 @@ export function applyParentDesired(
   followAssignments(state, storeAssignments(state, command, atMs, changes), atMs, changes);
 }
 
-interface StoredAssignments {
+interface ReceivedAssignments {
   /** The assignments in the command, for each service that it changes. */
   readonly received: ReadonlyMap<ServiceRecord, readonly SentAssignment[]>;
   readonly newIds: ReadonlySet<string>;
@@ -60,7 +60,7 @@ export function storeAssignments(
   command: ParentDesired,
   atMs: number,
   changes: Changes,
-): StoredAssignments {
+): ReceivedAssignments {
   const received = new Map<ServiceRecord, SentAssignment[]>();
   const newIds = new Set(
     command.set.flatMap(({ id }) => (state.serviceOfAssignment(id) ? [] : id)),
@@ -93,7 +93,7 @@ export type SiteRules = typeof SITE_RULES;
 /** Updates the versions of the services in `received`, and then their applications. */
 export function followAssignments(
   state: OrchestratorState,
-  { newIds, received }: StoredAssignments,
+  { newIds, received }: ReceivedAssignments,
   atMs: number,
   changes: Changes,
   rules = SITE_RULES,

@@ -49,6 +49,7 @@ import {
 import { replicaOf, unusedVolumes } from '../../../data/core/claims.ts';
 import { hasVolumes, isStateful } from '../../../data/core/volumes.ts';
 import { decideRelease } from '../../../releases/core/site-facts.ts';
+import { refusePlacelessVersion } from '../../../releases/core/verdict.ts';
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
@@ -78,7 +79,6 @@ import {
   finishReplacements,
   isRecreating,
   isUpdating,
-  refusePlacelessVersion,
   updateOutdated,
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
@@ -89,7 +89,6 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
-import { judgeOwnNodes } from '../../waves/core/own-verdicts.ts';
 import { recordVerdicts } from '../../waves/core/site-verdicts.ts';
 import { selfOrganisingRules } from './assignments.ts';
 import { groupsOf } from './groups.ts';
@@ -122,8 +121,7 @@ function reconcileGroup(plan: ServicePlan): void {
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   // Each of these changes what every instance should run, so all other decisions wait for it.
-  if (judgeOwnNodes(plan) || decideRelease(plan)) return;
-  if (refusePlacelessVersion(plan) || markDeselected(plan)) return;
+  if (decideRelease(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   recordSwitches(plan);
   if (recordVerdicts(plan)) return;

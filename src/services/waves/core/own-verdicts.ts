@@ -13,6 +13,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ReleaseVerdict } from '../../../releases/core/verdict.ts';
 import {
   currentSpecOf,
   isRemoved,
@@ -34,25 +35,24 @@ import { ownFallbackOf, ownGenerationOf, ownPinOf } from './own-release.ts';
 import type { RolloutRecord } from './records.ts';
 import { RolloutTable, rolloutOf, storeRollout, subjectOfRollout } from './records.ts';
 
-/** Records that the current release has worked or failed here. Returns true if it has failed. */
-export function judgeOwnNodes(plan: ServicePlan): boolean {
-  const { context, decisions, service } = plan;
+/** That the current release has worked or failed here, unless the log already says so. */
+export function judgeOwnNodes(plan: ServicePlan): ReleaseVerdict | null {
+  const { context, service } = plan;
   const { state } = context;
   const rollout = isOnTrial(service) ? rolloutOf(state, service) : undefined;
-  if (!rollout || rollout.cause === 'rollback' || plan.group.places) return false;
+  if (!rollout || rollout.cause === 'rollback' || plan.group.places) return null;
   const isInWaves = ordersOf(state, service).waves === 'running';
   // A site watches a release that has worked until its waves are complete.
-  if (!isInWaves && (rollout.ownVerdict || !hasReleasedMigration(context, service))) return false;
-  if (someMember(context, service, cannotReturnAlone)) return false;
+  if (!isInWaves && (rollout.ownVerdict || !hasReleasedMigration(context, service))) return null;
+  if (someMember(context, service, cannotReturnAlone)) return null;
   const failure = ownInstancesOf(state, service)
     .filter((one) => one.generation === service.generation && plan.isUpdatable(one))
     .map((one) => failureOf(plan, one) ?? undefined)
     .find(Boolean);
   if (!failure && (rollout.ownVerdict || !queryMembers(context, service, hasWorkedHere)))
-    return false;
+    return null;
   const subject = subjectOfRollout(rollout);
-  decisions.push({ do: 'judgeOwnNodes', subject, revision: rollout.revision, failure });
-  return failure !== undefined;
+  return { do: 'judgeOwnNodes', subject, revision: rollout.revision, failure };
 }
 
 /** The instances of a counted service have no fixed place, so they all run one generation. */
