@@ -24,10 +24,11 @@ import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
 import { isLagging } from '../../../releases/core/site-record.ts';
 import { currentSpecOf, isOutdatedInstance } from '../../applications/core/members.ts';
 import { followOwnSwitch } from '../../maintenance/core/own-switches.ts';
+import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
+import { currentVersion, isFallback, withMaximumOf } from '../../rollouts/core/versions.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
@@ -165,10 +166,12 @@ function keepsRequestedRollback({ instance, service, state }: AssignmentUpdate):
   return isSameEntry || instance.stays === 'rolledBack' || isFallback(currentVersion(service));
 }
 
+/** The site's rollback keeps the current limits too (preemption/rollback-keeps-priority). */
 function renewValues(update: AssignmentUpdate, generation: number): void {
   const { changes, cluster, instance, service, state } = update;
-  const spec = withCurrentValues(state, service, generation, cluster);
-  if (!spec || problemAtChild(spec, cluster) !== null) return;
+  const earlier = withCurrentValues(state, service, generation, cluster);
+  if (!earlier || problemAtChild(earlier, cluster) !== null) return;
+  const spec = withCurrentPriority(state, service, withMaximumOf(currentSpecOf(service), earlier));
   if (changeAtChild(service.specs.get(generation) ?? spec, spec, cluster) === 'none') return;
   service.specs.set(generation, spec);
   reviseAssignment(state, instance, changes);
