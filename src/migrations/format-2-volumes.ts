@@ -112,6 +112,10 @@ export async function installImageVolumes(logger: Logger, path: string): Promise
   const renames: Rename[] = JSON.parse(await readFile(file, 'utf8'));
   for (const one of renames) {
     const [from, to] = [resolve(path, one.from), resolve(path, one.to)];
+    if (!existsSync(to) && !existsSync(from)) {
+      logger.warn({}, `migration: the volume ${from} has been deleted, so it is not imported`);
+      continue;
+    }
     if (!existsSync(to)) await rename(from, to);
     await syncFolder(dirname(to));
     logger.debug({}, `migration: renamed ${from} to ${to}`);

@@ -216,7 +216,8 @@ export class SiteReplay {
     service.wanted = { generation: failed ?? before, version, restart };
     if (failed !== known?.generation) this.#rollbacks.delete(service);
     if (failed !== undefined) return undefined;
-    const isRestart = restart !== undefined && restart !== known?.restart && !!(known ?? current);
+    const isRestart =
+      restart !== undefined && restart !== (known ? known.restart : service.parentRestart);
     const change = isRestart ? 'instances' : changeOf(currentSpecOf(service), spec);
     const isUnreleased = sent.activation === 'held' && version !== known?.version;
     const isHeld = change === 'settings' && isUnreleased && !!current && !service.pendingSwitch;
@@ -264,6 +265,7 @@ export class SiteReplay {
     const [atMs, changes] = [this.#atMs, this.#changes];
     if (rollback.isPostponed || changeOf(currentSpecOf(service), spec) !== 'none')
       addVersion(service, { spec, declared: undefined, cause: 'apply', atMs }, changes);
+    if (service.wanted?.restart !== service.parentRestart) service.restartedAt = service.generation;
     this.#catchUp(service);
     must(currentVersion(service), 'a version').parentVersion = service.wanted?.version;
     service.updatedAtMs = atMs;

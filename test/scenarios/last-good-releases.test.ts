@@ -252,3 +252,42 @@ describe.each(['a', 'north/a'])('waves/rollback-is-wanted: at %s', (path) => {
     expect(programs()).toEqual([expect.stringMatching(/^1 .*third/)]);
   });
 });
+
+describe.each([
+  ['b', {}],
+  ['north/b', {}],
+  ['b', { rollout: { ...WAVES.rollout, onFailure: 'rollback' } }],
+])("site/fallback-is-no-retry: a person's rollback at %s with %j", (site, common) => {
+  test.each([false, true])(
+    'outlasts a later release that fails (offline: %s)',
+    async (isOffline) => {
+      const fleet = await WaveFleet.start(['a', site], common);
+      await fleet.run(15);
+      await fleet.release('2', 60);
+      await rollBackAt(fleet, site);
+      if (isOffline) fleet.cutOff(site);
+      await fleet.release({ db: '2', till: 'bad' }, 90);
+      if (isOffline) fleet.reconnect(site);
+      await fleet.run(60);
+      expect([fleet.versionsAt('a'), fleet.versionsAt(site)]).toEqual(['2 2', '1 1']);
+      if (site === 'b') await fleet.send({ type: 'rollbackApplication', name: 'shop', to: 2 }, 40);
+      else await rollBackAt(fleet, site, 2);
+      expect(fleet.versionsAt(site)).toBe('2 2');
+    },
+  );
+});
+
+test('a replacement box does not wait for a good release whose download hangs', async () => {
+  const fleet = await WaveFleet.start(['a', 'b'], {});
+  await fleet.run(15);
+  fleet.cutOff('a');
+  await fleet.release('2', 120);
+  fleet.reconnect('a');
+  await fleet.replace('a');
+  for (const { host } of fleet.world.nodes)
+    host.download = async ({ spec }) => {
+      if (spec.env.VERSION === '1') await new Promise(() => {});
+    };
+  await fleet.run(4 * DEADLINE_SECONDS);
+  expect([fleet.versionsAt('a'), fleet.sitesThatRan('2')]).toEqual(['2 2', ['a', 'b']]);
+});

@@ -17,7 +17,13 @@ import type { ServiceRecord, VersionRecord } from '../../core/orchestrator/state
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { activeSpecOf, awaitsSwitch } from '../../services/maintenance/core/switches.ts';
 import { explainMissing, missingContents } from '../../services/reconcile/core/contents.ts';
-import { returnTo, specOf, versionOf } from '../../services/rollouts/core/versions.ts';
+import {
+  currentVersion,
+  returnTo,
+  specOf,
+  versionOf,
+} from '../../services/rollouts/core/versions.ts';
+import { serviceOf } from '../../services/waves/core/last-good.ts';
 import { storeRollback } from '../../services/waves/core/site-assignments.ts';
 import {
   entriesOf,
@@ -83,7 +89,12 @@ export function endSiteRollbacks(
 ): RequestResult {
   const instances = servicesOf(state, subject).flatMap(({ key }) => state.instancesOf(key));
   const ended = instances.filter(({ rollback }) => to !== undefined && rollback?.isRequested);
-  for (const one of ended) storeRollback(state, one, undefined, changes);
+  for (const one of ended) {
+    // A site would not follow a version to which only a failure has returned.
+    const version = currentVersion(serviceOf(state, one));
+    if (version?.cause === 'failure') version.cause = 'apply';
+    storeRollback(state, one, undefined, changes);
+  }
   return ok({ effect: ended.length > 0 ? 'changed' : 'unchanged', name: keyOfSubject(subject) });
 }
 

@@ -79,6 +79,7 @@ function readSite(
   const revisionOf = (generationOf: (one: ServiceRecord) => number | undefined) =>
     members.map((one) => generationOf(one) ?? one.generation).join();
   const { hasRetreated = false, rejection } = siteRecordOf(state, first);
+  const isFallback = members.some(({ wanted }) => wanted?.isFallback);
   return {
     wanted: revisionOf(assignedGeneration),
     staged: members.some(isPending) ? revisionOf((one) => one.generation) : null,
@@ -86,7 +87,7 @@ function readSite(
     good: members.some(hasWorked)
       ? revisionOf((one) => (isOnTrial(one) ? lastWorking(one)?.generation : undefined))
       : null,
-    rejection: rejection?.cause ?? null,
+    rejection: rejection ? (isFallback ? 'failure' : rejection.cause) : null,
     hasRetreated,
   };
 }

@@ -28,7 +28,7 @@ export interface SiteRevisions<Id> {
   readonly active: Id;
   /** The last revision that has worked here. */
   readonly good: Id | null;
-  /** Why the site does not run the wanted revision, unless it is only waiting. */
+  /** Set if the site refuses the wanted revision. A `request` has chosen the active one itself. */
   readonly rejection: 'failure' | 'request' | null;
   /** The wanted revision has been staged before, and has had to make way for the last good one. */
   readonly hasRetreated: boolean;
@@ -80,7 +80,7 @@ export type SiteStep =
 export function stepSite<Id>(site: SiteRevisions<Id>, facts: SwitchFacts): SiteStep | null {
   const { active, good, hasRetreated, rejection, staged, wanted } = site;
   const canReturn = good !== null && (good !== active || good !== (staged ?? active));
-  // The parent has withdrawn the revision on trial, in favour of one that has failed here.
+  // The parent has withdrawn the revision on trial, in favour of one that this site has rejected.
   if (rejection === 'failure' && canReturn) return 'revert';
   if (staged !== null && staged !== wanted && rejection === null) return 'stage';
   if (staged !== null && facts.gate !== 'closed' && facts.isPrepared) return 'switch';

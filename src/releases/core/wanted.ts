@@ -5,8 +5,8 @@
  * Invariants:
  *  - applications/retry-together: The members that a site has rolled back together leave that
  *    rollback together, so the site never mixes two releases.
- *  - site/fallback-is-no-retry: A site does not try a program that has failed there merely because
- *    the parent returns to that program after a later one has failed.
+ *  - site/fallback-is-no-retry: A site does not try what has failed there, or what a person has
+ *    rolled back there, merely because the parent returns to it after a later release has failed.
  */
 
 import { must } from '../../core/base/assert.ts';
@@ -49,6 +49,8 @@ import {
   versionOf,
   withMaximumOf,
 } from '../../services/rollouts/core/versions.ts';
+import type { HistoryEntry } from './history.ts';
+import { findHistory, subjectOf } from './history.ts';
 import type { SiteRecord } from './site-record.ts';
 import { assignedGeneration, isLagging, siteRecordOf, storeSiteRecord } from './site-record.ts';
 
@@ -162,11 +164,7 @@ export function followWanted(
 ): void {
   const changed = members.find((one) => (arrival.demands.get(one) ?? 'nothing') !== 'nothing');
   if (changed) {
-    const rejection = findRejection(
-      siteRecordOf(state, changed),
-      members.filter(isLagging),
-      arrival,
-    );
+    const rejection = findRejection(state, members, arrival);
     storeSiteRecord(state, changed, rejection && { rejection });
     for (const member of members) announceMember(member, changes);
     // This step needs no facts, and the site's next report is then about the new revision.
@@ -178,21 +176,38 @@ export function followWanted(
 
 /** site/rejection-holds */
 function findRejection(
-  { rejection }: SiteRecord,
-  lagging: readonly ServiceRecord[],
+  state: OrchestratorState,
+  members: readonly ServiceRecord[],
   { demands, isSameRelease }: Arrival,
 ): SiteRecord['rejection'] {
-  if (lagging.length === 0) return undefined;
+  const lagging = members.filter(isLagging);
+  if (!lagging[0]) return undefined;
+  const { rejection } = siteRecordOf(state, lagging[0]);
   // A new value may be the fix for a failure, but it does not undo what a person has decided.
   if (rejection?.cause === 'request' && isSameRelease) return rejection;
-  const isRetry = ([{ wanted }, demand]: [ServiceRecord, WantedChange]) =>
-    demand !== 'nothing' && !wanted?.isFallback;
-  if ([...demands].some(isRetry)) return undefined;
   // site/fallback-is-no-retry
+  const canReturn = !members.some((one) => isOnTrial(one) && isRollbackManual(one));
+  const undone = members.some(({ wanted }) => wanted?.isFallback) && findRequest(state, lagging[0]);
+  if (undone && canReturn)
+    return { cause: 'request', reason: `requested by ${undone.author ?? 'an operator'}` };
+  const isRetry = (one: ServiceRecord) =>
+    (demands.get(one) ?? 'nothing') !== 'nothing' && !one.wanted?.isFallback;
+  if (members.some(isRetry)) return undefined;
   if (rejection && lagging.some((one) => demands.get(one) !== 'program')) return rejection;
-  if (lagging.some((one) => isOnTrial(one) && isRollbackManual(one))) return undefined;
   const failed = lagging.map(findLastVerdict).find((one) => one?.outcome === 'failed');
-  return failed && { cause: 'failure', reason: failed.reason ?? '' };
+  return failed && canReturn ? { cause: 'failure', reason: failed.reason ?? '' } : undefined;
+}
+
+/** A person's rollback of the assigned release, unless a later release has worked here since. */
+function findRequest(state: OrchestratorState, service: ServiceRecord): HistoryEntry | undefined {
+  const { assigned, entries = [] } = findHistory(state, subjectOf(service)) ?? {};
+  const release = assigned?.version ?? 0;
+  const at = entries.findLastIndex(
+    ({ outcome, version }) => version === release || (version > release && outcome === 'worked'),
+  );
+  const [left, next] = [entries[at], entries[at + 1]];
+  const isLeft = left?.version === release && next?.cause === 'rollback' && next.version < release;
+  return isLeft ? next : undefined;
 }
 
 /** The last version of the wanted program that has been judged here. */

@@ -93,9 +93,13 @@ export function isOnNewBox({ context, spec }: ServicePlan, instance: InstanceRec
   return report !== null && report.goodRelease === undefined;
 }
 
-/** A new box may wait for its data for days, so its deadline begins with the program. */
+/**
+ * A new box may wait for its data for days, so its deadline begins with the program. A last good
+ * release that does not arrive has to make way for the wanted one, so its deadline runs earlier.
+ */
 function isPreparingOnNewBox(plan: ServicePlan, instance: InstanceRecord): boolean {
-  return isOnNewBox(plan, instance) && !plan.context.observations.reportOf(instance)?.release;
+  const { isDeferred, release } = plan.context.observations.reportOf(instance) ?? {};
+  return isOnNewBox(plan, instance) && !release && (instance.stays !== 'restoring' || !!isDeferred);
 }
 
 /** Waves outlast the failure of a site, whose next attempt gets a full deadline. */
