@@ -291,3 +291,14 @@ test('a replacement box does not wait for a good release whose download hangs', 
   await fleet.run(4 * DEADLINE_SECONDS);
   expect([fleet.versionsAt('a'), fleet.sitesThatRan('2')]).toEqual(['2 2', ['a', 'b']]);
 });
+
+test("a site's history shows its automatic rollback as working", async () => {
+  const fleet = await WaveFleet.start(['a', 'b'], { ...WAVES });
+  await fleet.release('bad', 40);
+  const site = fleet.world.orchestrator('a');
+  const context = must(site.driver, 'a').core.viewContext(site.clock.nowMs());
+  expect(applicationKind.views(context)[0]?.versions.slice(-2)).toMatchObject([
+    { version: 2, outcome: 'failed' },
+    { version: 1, cause: 'failure', outcome: 'worked' },
+  ]);
+});

@@ -52,6 +52,15 @@ describe.each([
     ]);
   });
 
+  test('is tried again by a rollback to that release', async () => {
+    const shop = await failAtRoot();
+    shop.fleet.crashing.clear();
+    await shop.send({ type: 'rollbackApplication', name: 'shop', to: 3 });
+    if (common === ROOT_LAST) await shop.fleet.steer('resume');
+    await shop.run(DEADLINE_SECONDS);
+    expect([shop.tills(), shop.fleet.view.state]).toEqual([['2', '2'], 'complete']);
+  });
+
   test('stays rolled back there if the rollout is resumed', async () => {
     const shop = await failAtRoot();
     await shop.fleet.steer('resume');

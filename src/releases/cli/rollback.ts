@@ -28,6 +28,7 @@ async function describeResult(
   to: RollbackFlags['to'],
 ): Promise<string> {
   const describe = (version?: number) => (version ? `version ${version}` : 'an earlier version');
+  if (effect !== 'unchanged' && typeof to === 'number') return `rolling back to ${describe(to)}`;
   if (effect !== 'unchanged') {
     // A site that holds a later release shows the one that it leaves until the switch begins.
     const rows = await unlessForbidden(readHistory(client, { kind, name }), []);

@@ -2,7 +2,8 @@
 
 import type { HistoryRow } from '../../core/model/views/history-row.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { entriesOf, type Generations, type HistoryEntry } from './history.ts';
+import { isSwitching } from '../../services/maintenance/core/switches.ts';
+import { entriesOf, type Generations, type HistoryEntry, servicesOf } from './history.ts';
 import { findHaltOf, hasOpenVersions } from './revisions.ts';
 import { chooseRollback, findRejected } from './rollback-targets.ts';
 
@@ -63,5 +64,6 @@ export function listHistory(
   });
   const last = listed.at(-1);
   if (last?.row.outcome !== 'open' || !isServing || hasOpenVersions(state, subject)) return listed;
+  if (servicesOf(state, subject).some((one) => isSwitching(state, one))) return listed;
   return listed.with(-1, { ...last, row: { ...last.row, outcome: 'worked' } });
 }

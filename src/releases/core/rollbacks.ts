@@ -24,6 +24,7 @@ import {
   versionOf,
 } from '../../services/rollouts/core/versions.ts';
 import { serviceOf } from '../../services/waves/core/last-good.ts';
+import { RolloutTable, storeRollout } from '../../services/waves/core/records.ts';
 import { storeRollback } from '../../services/waves/core/site-assignments.ts';
 import {
   entriesOf,
@@ -80,7 +81,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   return ok({ effect: 'changed', name });
 };
 
-/** Naming the current release returns the sites to it that a person has rolled back. */
+/** Naming the current release ends a person's rollbacks of sites, and that of the own nodes. */
 export function endSiteRollbacks(
   state: OrchestratorState,
   subject: string,
@@ -95,7 +96,13 @@ export function endSiteRollbacks(
     if (version?.cause === 'failure') version.cause = 'apply';
     storeRollback(state, one, undefined, changes);
   }
-  return ok({ effect: ended.length > 0 ? 'changed' : 'unchanged', name: keyOfSubject(subject) });
+  const rollout = state.part(RolloutTable).bySubject.get(subject);
+  const isRetry = to !== undefined && rollout?.ownVerdict?.failure !== undefined;
+  if (isRetry) storeRollout(state, { ...rollout, ownVerdict: undefined }, changes);
+  return ok({
+    effect: ended.length > 0 || isRetry ? 'changed' : 'unchanged',
+    name: keyOfSubject(subject),
+  });
 }
 
 /** A service with the spec that a rollback or a pin would start. */

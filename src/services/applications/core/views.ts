@@ -56,7 +56,7 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
       return { name, phase, reason, running, wanted, skipped, isRemoved: isGone || undefined };
     }),
     siteLabels: current?.project?.labels,
-    versions: listHistory(context.state, `application/${name}`, isServing({ phase })).map(
+    versions: listHistory(context.state, `application/${name}`, services.every(isServing)).map(
       versionView,
     ),
     spec: {

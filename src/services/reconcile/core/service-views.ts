@@ -178,8 +178,10 @@ export function versionViews(service: ServiceRecord, context: ViewContext): Vers
   }));
 }
 
-export function isServing({ phase }: Pick<ServiceView, 'phase'>): boolean {
-  return phase === 'RUNNING' || phase === 'COMPLETED';
+/** A site that has rolled back is degraded although all of its instances serve. */
+export function isServing({ halted, owner, phase, running, wanted }: ServiceView): boolean {
+  if (phase === 'RUNNING' || phase === 'COMPLETED') return true;
+  return owner === 'parent' && !!halted && running >= wanted;
 }
 
 function changeTo(

@@ -16,10 +16,18 @@ const records = new KindRecords(SITE_KIND, siteLimits.declaredSites);
 export const siteRules = asInputSource<SiteSpec>(SITE_KIND, {
   apply(state, site, atMs, changes) {
     const [child] = splitSitePath(site.name);
-    if (state.children.get(child)?.record.kind === 'node')
+    const isNode = state.children.get(child)?.record.kind === 'node';
+    // The root's first node has the root's name, and that Site stands for all of its nodes.
+    const isRoot = site.name === state.name && state.upstream === null;
+    if (isNode && !isRoot)
       return refuseRequest(
         'conflict',
         `${child} is a node of this orchestrator, so it cannot be a site or a region`,
+      );
+    if (isNode && (site.spec.enrol || Object.keys(site.spec.values ?? {}).length > 0))
+      return refuseRequest(
+        'conflict',
+        `${child} is the root, whose nodes get the default values; remove spec.values and spec.enrol`,
       );
     const other = findSiteBySerial(state, site.spec.enrol?.serial);
     if (other && other.name !== site.name)
