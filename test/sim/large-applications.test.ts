@@ -41,7 +41,7 @@ async function updateApplication(size: number, site: string, common: object): Pr
   await fleet.release('1', 8, names);
   await closeWindows(fleet, [site], 60);
   await fleet.release('2', 2, names);
-  await fleet.steer('expedite', 8);
+  await fleet.steer('expedite', 12);
   await fleet.declare(site);
   await fleet.release('bad', 12, names);
   expect(new Set(fleet.versionsAt(site).split(' '))).toEqual(new Set('2'));

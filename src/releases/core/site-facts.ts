@@ -10,7 +10,11 @@ import { isOutdatedInstance, queryMembers } from '../../services/applications/co
 import { areSiblingsStaged } from '../../services/applications/core/switchover.ts';
 import { haltsOnFailure, hasWorked } from '../../services/applications/core/trials.ts';
 import { findExcuse } from '../../services/conditions/core/excuses.ts';
-import { changesNothing, isPrepared } from '../../services/maintenance/core/held-updates.ts';
+import {
+  areStaged,
+  changesNothing,
+  closeLocks,
+} from '../../services/maintenance/core/held-updates.ts';
 import { findHold } from '../../services/maintenance/core/holds.ts';
 import { SiteClock } from '../../services/maintenance/core/site-clock.ts';
 import {
@@ -25,6 +29,7 @@ import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts'
 import { failureOf } from '../../services/rollouts/core/failures.ts';
 import { isOnCluster } from '../../services/rollouts/core/site-updates.ts';
 import { isJudgedAtSite } from '../../services/rollouts/core/site-versions.ts';
+import { stopOf } from '../../services/rollouts/core/stops.ts';
 import {
   currentVersion,
   isOnTrial,
@@ -49,7 +54,7 @@ const STAGING_GRACE_MS = 5_000;
 
 type Members = readonly ServicePlan[];
 
-/** Takes the next step of the service's application. Returns true if all else has to wait for it. */
+/** Takes the application's next step. Returns true if all other decisions wait for it. */
 export function decideRelease(plan: ServicePlan): boolean {
   const { context, decisions, service } = plan;
   const { generation } = service;
@@ -133,7 +138,8 @@ class ObservedSite implements SwitchFacts {
   }
 
   get isPrepared(): boolean {
-    return isPrepared(this.#plan);
+    const plan = this.#plan;
+    return plan.awaitsSwitch && !stopOf(plan.service) && this.#read(areStaged) && closeLocks(plan);
   }
 
   get staged() {

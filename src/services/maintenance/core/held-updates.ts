@@ -26,13 +26,15 @@ import { ownInstancesOf, servingGenerationOf } from './switches.ts';
 /** A staging instance is created unplaced, and gets its place a round later if there is one. */
 const PLACEMENT_GRACE_MS = 5_000;
 
-/** Whether all members could switch at once. Closes their locks as soon as they are staged. */
-export function isPrepared(plan: ServicePlan): boolean {
-  if (!plan.awaitsSwitch || stopOf(plan.service) || !canSwitch(plan)) return false;
-  const members = [plan, ...plan.siblings.filter((one) => one.awaitsSwitch)];
-  if (!members.every(canSwitch)) return false;
-  const isLocked = members.some((one) => awaitsLocks(one, firstToSwitch(one)));
-  return !isLocked && plan.decisions.length === 0;
+/** Whether all of these members could switch at once, apart from their locks. */
+export function areStaged(members: readonly ServicePlan[]): boolean {
+  return members.every((one) => !one.awaitsSwitch || canSwitch(one));
+}
+
+/** Closes the locks in the way of the member's switch. True once those of all members are. */
+export function closeLocks(plan: ServicePlan): boolean {
+  const isLocked = (one: ServicePlan) => one.awaitsSwitch && awaitsLocks(one, firstToSwitch(one));
+  return !isLocked(plan) && plan.decisions.length === 0 && !plan.siblings.some(isLocked);
 }
 
 /** A site is not sent a change that concerns only other sites, whereas the root has them all. */
