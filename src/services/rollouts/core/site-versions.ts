@@ -1,3 +1,14 @@
+/**
+ * Which of its instances a site judges, which version it resumes, and what it reports about a
+ * rollback (ADR 0066).
+ *
+ * Invariants:
+ *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its
+ *    downloads cannot finish.
+ *  - site-versions/resume-before-update: A site that has lost an instance before a new version has
+ *    started there, for example to a drain or a preemption, starts the version that worked and
+ *    then updates it.
+ */
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
