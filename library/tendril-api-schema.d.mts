@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 176fe9713cdee6ae01d60f81631f1e2788b9eb50153fd3d4930362530dfe3d81
+// 3cbadf7d83d274dc600d1420ecd687f4e25d55a098a5645c5728b52125b14b0b
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -4065,6 +4065,8 @@ export interface components {
       isDeleted?: boolean;
       hasGivenUp?: boolean;
       halted?: string;
+      rollbackTo?: number;
+      isHeld?: boolean;
       skipped?: {
         count: number;
         reasons: string[];
@@ -9046,6 +9048,51 @@ export interface components {
         gid?: number;
       }[];
       variant?: string;
+    };
+    Shared_a4581027: {
+      released?: ("" | string)[];
+      waves?: "running" | "complete";
+      isUrgent?: true;
+      undone?: {
+        first: number;
+        last: number;
+      };
+      hasFallback?: true;
+      rolledBack?: {
+        version: number;
+        releases: {
+          from: number;
+          to: number;
+        };
+        reason: string;
+      };
+      pins?: {
+        site: "" | string;
+        version: number | null;
+      }[];
+    };
+    Shared_0535589b: {
+      sites: string[];
+      order: {
+        schedule?: {
+          cron: string;
+          timeZone?: string;
+        }[];
+        verify?: {
+          cron: string;
+          timeZone?: string;
+        }[];
+        timeZone?: string;
+        keep?: number;
+        copyTo?: ("store" | "peer")[];
+        beforeUpdate?: boolean;
+        hostFolders?: boolean;
+        restoreMaxAgeMs?: number;
+        none?: string[];
+        cache?: string[];
+        monthlyBudget?: number;
+        lostCopies?: number;
+      };
     };
     Shared_3bc27ff0: {
       architecture: string;
@@ -17480,19 +17527,7 @@ export interface operations {
                 };
                 version?: number;
                 activation?: "held" | "now";
-                orders?: {
-                  released?: ("" | string)[];
-                  waves?: "running" | "complete";
-                  isUrgent?: true;
-                  undone?: {
-                    first: number;
-                    last: number;
-                  };
-                  pins?: {
-                    site: "" | string;
-                    version: number | null;
-                  }[];
-                };
+                orders?: components["schemas"]["Shared_a4581027"];
                 skips?: number;
                 /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 node?: string;
@@ -17532,30 +17567,73 @@ export interface operations {
                   paths?: string[];
                   isLost?: true;
                 }[];
-                backup?: {
-                  sites: string[];
-                  order: {
-                    schedule?: {
-                      cron: string;
-                      timeZone?: string;
-                    }[];
-                    verify?: {
-                      cron: string;
-                      timeZone?: string;
-                    }[];
-                    timeZone?: string;
-                    keep?: number;
-                    copyTo?: ("store" | "peer")[];
-                    beforeUpdate?: boolean;
-                    hostFolders?: boolean;
-                    restoreMaxAgeMs?: number;
-                    none?: string[];
-                    cache?: string[];
-                    monthlyBudget?: number;
-                    lostCopies?: number;
-                  };
-                }[];
+                backup?: components["schemas"]["Shared_0535589b"][];
               }[];
+              packed?: {
+                set: {
+                  id: string;
+                  /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                  service: string;
+                  spec: string;
+                  restart?: number;
+                  manualVersion?: number;
+                  sameReleaseSince?: number;
+                  isFallback?: true;
+                  release?: number;
+                  commit?: {
+                    id: string;
+                    author: string;
+                    subject: string;
+                  };
+                  version?: number;
+                  activation?: "held" | "now";
+                  orders?: components["schemas"]["Shared_a4581027"];
+                  skips?: number;
+                  /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                  node?: string;
+                  near?: {
+                    latitude: number;
+                    longitude: number;
+                  };
+                  replaces?: string;
+                  isStaging?: true;
+                  displaces?: string[];
+                  isRollback?: true;
+                  allowedCopies?: number;
+                  requiredPorts?: string[];
+                  closeLock?: "update" | "rollback";
+                  stop?: {
+                    id: number;
+                    by: string;
+                  };
+                  migration?: {
+                    id: string;
+                    role: "source" | "target";
+                    isCancelled?: true;
+                  };
+                  knownVolumes?: {
+                    name: string;
+                    owner?: string;
+                    id: string;
+                    folder?: string;
+                    from?: {
+                      name: string;
+                      owner?: string;
+                    };
+                    aliases?: {
+                      name: string;
+                      owner?: string;
+                    }[];
+                    paths?: string[];
+                    isLost?: true;
+                  }[];
+                  backup?: components["schemas"]["Shared_0535589b"][];
+                  ciphertexts?: string[][];
+                }[];
+                specs: unknown[];
+                texts: string[];
+                isReset?: true;
+              };
               unset: string[];
               withdrawn?: string[];
               siblings?: {
@@ -17940,6 +18018,7 @@ export interface operations {
                     reason: string;
                     atMs: number;
                   };
+                  goodRelease?: number;
                   release?: number;
                   variant?: string;
                   ready?: false;
@@ -18037,6 +18116,7 @@ export interface operations {
                       from: number;
                       to: number;
                     };
+                    isRequested?: true;
                     reason: string;
                   };
                   problem?: {

@@ -20,7 +20,7 @@ const ORCHESTRATOR_IMPORTS = [
   {
     importer: /\/kind\.ts$/,
     targets: [
-      /^src\/(core\/orchestrator|core\/quotas|services\/reconcile)\//,
+      /^src\/(core\/orchestrator|core\/quotas|releases|services\/reconcile)\//,
       /^src\/core\/model\/protocol-version\.ts$/,
       /^src\/(core\/model\/views\/views|services\/applications\/core\/view-schema)\.ts$/,
       /^src\/services\/.*\/(views|site-views|resolver|skipped-sites|value-changes)\.ts$/,
