@@ -173,14 +173,14 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['crashingAtOneSite'], site: 'chain-south-linz' },
     reverts: [
       {
-        file: 'src/services/rollouts/core/update-progress.ts',
+        file: 'src/releases/core/verdict.ts',
         find: 'present.every((one) => plan.isProven(one) && hasStayedReady(plan, one))',
         replace: 'present.every((one) => plan.isProven(one))',
       },
       {
-        file: 'src/services/rollouts/core/update-progress.ts',
-        find: "if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;",
-        replace: "if (service.owner === 'parent') continue;",
+        file: 'src/releases/core/verdict.ts',
+        find: "plan.service.owner === 'user' || isJudgedAtSite(plan, instance)",
+        replace: "plan.service.owner === 'user'",
       },
     ],
     caught: /shops\/no-needless-downtime: chain-south-linz has been without db/,
