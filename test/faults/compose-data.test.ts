@@ -171,6 +171,13 @@ test('the file of another project neither replaces nor deletes a service', async
     expect(exitCode).not.toBe(0);
   }
   expect(await query('shop-main-db', 'select 1')).toBe('1');
+  // The root learns of an image's VOLUME from the node's report.
+  const listVolumes = () => site.cli('--context', 'root', 'get', 'volumes');
+  await site.until(
+    'the volume is recorded',
+    async () => (await listVolumes()).stdout.includes('shop-main-db/image-volumes'),
+    BOUND_MS,
+  );
   expect(await compose('delete', 'shop', 'main-db')).toMatchObject({ exitCode: 0 });
   const { stderr } = await compose('apply', 'shop-main', 'db');
   expect(stderr).toContain('volume shop-main-db/image-volumes has data of application shop');
