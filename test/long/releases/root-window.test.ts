@@ -26,7 +26,7 @@ test("a Site with the root's name holds a release on its node until --now", asyn
   expect(await declare({ timeZone: 'UTC', maintenanceWindows })).toMatchObject({ exitCode: 0 });
 
   await edge.apply('root', 'till', { ...till, env: { VERSION: '2' } });
-  await untilStatus(/"staged"[^}]*waiting for the maintenance window[^}]*"version": 1/);
+  await untilStatus(/"staged",\s+"version": 1,\s+"reason": "waiting for the maintenance window/);
   await edge.cli('rollout', 'resume', 'till', '--now');
   await untilStatus(/"version": 2,\s+"state": "complete"/);
 }, 300_000);
