@@ -6,7 +6,7 @@ import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
 import { cipher } from '../../src/services/values/core/testing/fleet.ts';
 import { CHECKED, DEADLINE_SECONDS, openShop, WAVES } from '../sim/migrating-shop.ts';
-import { closeWindows, WaveFleet } from '../sim/wave-fleet.ts';
+import { closeWindows, SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const SLOW = { update: { provenAfter: '10s', deadline: '20s', maxFailures: 2 } };
 
@@ -275,6 +275,19 @@ describe.each([
       expect(fleet.versionsAt(site)).toBe('2 2');
     },
   );
+});
+
+test.each([{}, WAVES])('a pin after a failure is no rollback at the site: %j', async (common) => {
+  const fleet = await WaveFleet.start(['a', 'b'], common);
+  await fleet.run(15);
+  await fleet.release('2', 60);
+  await fleet.release('bad', 60);
+  if (fleet.view.state === 'halted') await fleet.steer('abort', 30);
+  const pin = { ...SHOP, site: 'b' };
+  await fleet.send({ type: 'pinSite', ...pin, version: 1 }, 40);
+  expect(fleet.running()).toBe('a:22 b:11');
+  await fleet.send({ type: 'unpinSite', ...pin }, 40);
+  expect([fleet.running(), fleet.view.state]).toEqual(['a:22 b:22', 'complete']);
 });
 
 test('a replacement box does not wait for a good release whose download hangs', async () => {

@@ -50,6 +50,8 @@ export interface HistoryEntry extends Revision {
   readonly cause: 'apply' | 'rollback' | 'failure';
   /** For a return: the release. It differs from `version` only in entries of data format 4. */
   readonly sameAs?: number | undefined;
+  /** For a return at a site: a person has asked for it there, unlike for a pin or a retreat. */
+  readonly isRequested?: true | undefined;
   readonly commit?: GitCommit | undefined;
   readonly isSpread: boolean;
   /** Empty at a site, which receives only the services. See also lone-services.ts. */

@@ -177,7 +177,7 @@ function isSameRelease(members: readonly StoredMember[], others: readonly Stored
 /** A site follows the release of its parent, unless it has rolled that back. */
 function followParent(step: RevisionStep): void {
   const { atMs: createdAtMs, changed, changes, last, services, state, subject } = step;
-  const { active, assigned, entries = [] } = findHistory(state, subject) ?? {};
+  const { active, assigned, entries = [], site } = findHistory(state, subject) ?? {};
   const isBehind = services.some(isLagging);
   const generations = generationsOf(state, subject);
   // A release that is only queued has no entry yet.
@@ -203,6 +203,7 @@ function followParent(step: RevisionStep): void {
       createdAtMs,
       cause: reason !== undefined ? 'failure' : isReturn ? 'rollback' : 'apply',
       sameAs: isReturn ? version : undefined,
+      isRequested: (isBehind && site?.rejection?.cause === 'request') || undefined,
       reason,
       commit: isBehind ? commitOfRelease(state, subject, version) : assigned?.commit,
       isSpread: services.some((one) => currentSpecOf(one).application?.isSpread),

@@ -206,7 +206,7 @@ function findRequest(state: OrchestratorState, service: ServiceRecord): HistoryE
     ({ outcome, version }) => version === release || (version > release && outcome === 'worked'),
   );
   const [left, next] = [entries[at], entries[at + 1]];
-  const isLeft = left?.version === release && next?.cause === 'rollback' && next.version < release;
+  const isLeft = left?.version === release && next?.isRequested && next.version < release;
   return isLeft ? next : undefined;
 }
 
