@@ -67,7 +67,7 @@ export class TendrilProcess {
   /** The proxy to its parent, when the deployment has `wires`. */
   readonly link: TcpProxy | null;
   readonly place: NetworkHost | undefined;
-  readonly #firstFlags: readonly string[];
+  readonly firstFlags: readonly string[];
   readonly #flags: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
   #child: ChildProcess | null = null;
@@ -83,7 +83,7 @@ export class TendrilProcess {
     this.port = init.port;
     this.link = init.link;
     this.place = init.place;
-    this.#firstFlags = init.firstFlags;
+    this.firstFlags = init.firstFlags;
     this.#flags = init.flags;
     this.#env = init.env;
   }
@@ -110,7 +110,7 @@ export class TendrilProcess {
     this.#isFrozen = false;
     const first = this.#uid === null;
     const flags = [
-      ...(first ? [...SERIAL_FLAGS, ...this.#firstFlags] : []),
+      ...(first ? [...SERIAL_FLAGS, ...this.firstFlags] : []),
       ...this.#flags,
       ...again,
     ];

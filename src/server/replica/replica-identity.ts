@@ -475,6 +475,12 @@ export async function readCaHistory(store: Store): Promise<CaHistory | null> {
   return { caPem, formerCas };
 }
 
+/** Whether this data directory belongs to a learner, or to a voter that awaits its secrets. */
+export async function isWithoutCaKey(store: Store): Promise<boolean> {
+  const { [CA]: caPem, [SECRETS]: secrets } = await readTogether(store, [CA, SECRETS]);
+  return caPem !== undefined && secrets === undefined;
+}
+
 /** Returns the CA key followed by the former ones, or null if this data directory has none. */
 export async function readCaKey(store: Store, keyPem: string): Promise<string | null> {
   const { [SECRETS]: text } = await readTogether(store, [SECRETS]);

@@ -13,7 +13,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import { checkParentAt, join, rejoin } from '../membership.ts';
 import { checkShared } from '../replica/log.ts';
-import { readReplicaKey, storeJoined } from '../replica/replica-identity.ts';
+import { isWithoutCaKey, readReplicaKey, storeJoined } from '../replica/replica-identity.ts';
 import { parseListen, portUrl } from './listen.ts';
 import { optional, type Profile } from './profile.ts';
 
@@ -41,6 +41,8 @@ export async function joinParent(
 ): Promise<Profile['parent']> {
   if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token)))
     return url === parent.url ? parent : moveParent(store, parent, url);
+  // A demoted voter has deleted its identity at the parent, and gets it back with its promotion.
+  if (parent === null && (await isWithoutCaKey(store))) return null;
   if (token === undefined) throw tokenMissing(url, orchestrates ? `site --name ${name}` : 'worker');
   const kind = orchestrates ? 'cluster' : 'node';
   const request = { url, token, name, kind, clock } as const;

@@ -1,6 +1,8 @@
 /**
  * A cluster of three replicas below a root: its leader represents it to its parent; real processes.
  */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
 
@@ -73,4 +75,22 @@ test('the root sees one cluster, whoever leads it, and nothing restarts when its
     before.map(({ id, node }) => ({ id, node, restarts: 0 })),
   );
   expect(site.instanceProcesses()).toEqual(expect.arrayContaining([...processes]));
+});
+
+test('the replica that joined the parent restarts as a learner, with its spent token', async () => {
+  const setRole = async (verb: string) => {
+    const { exitCode, stderr } = await site.cli('--context', 'g2', 'node', verb, 'garching');
+    expect(exitCode, stderr).toBe(0);
+  };
+  const { directory, firstFlags } = site.node('garching');
+  const hasSecrets = () => existsSync(join(directory, 'documents/authority.sealed'));
+  expect(hasSecrets()).toBe(true);
+  await setRole('demote');
+  await site.until('the learner deletes its secrets', async () => !hasSecrets(), 20_000);
+
+  await site.node('garching').stop();
+  await site.node('garching').start(firstFlags);
+  await setRole('promote');
+  await site.until('the voter has its secrets again', async () => hasSecrets(), 20_000);
+  expect(await stateOfCluster()).toBe('ready');
 });
