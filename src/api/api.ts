@@ -19,6 +19,7 @@ import fastify, {
   type LightMyRequestResponse,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
+import { ACCEPT_HEADER } from '../changes/core/change.ts';
 import { ANONYMOUS, type Principal } from '../core/access/principal.ts';
 import { FairQueue } from '../core/base/collections/fair-queue.ts';
 import { limits as defaultLimits } from '../core/base/limits/limits.ts';
@@ -279,6 +280,7 @@ function addHooks(
     request.backend = new UserBackend(components, {
       principal: config.access === 'certificate' ? MEMBER : request.principal,
       sender: () => senderOf(context, request),
+      accepted: () => String(request.headers[ACCEPT_HEADER] ?? '').split(/\s*,\s*/),
       senderHeader: () => senderHeader(context, request),
       traceHeader: (child) => continueTraceAt(request.trace, child),
     });

@@ -5,17 +5,13 @@
  */
 
 import type { Duplex, Readable } from 'node:stream';
+import type { ChangeQuery, PreviewedChange } from '../changes/node/change-checker.ts';
 import type { Identity, Principal, Scope, SenderRights } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import type { RateLimit } from '../core/model/quota.ts';
-import type {
-  ClientRequest,
-  RequestOutcome,
-  RequestRefusal,
-  ResourceRequest,
-} from '../core/model/requests.ts';
+import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
 import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
@@ -38,15 +34,6 @@ import type {
 import type { NodeCallOptions } from '../io/node-client.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
-/** The running instances that a change affects, grouped by what would happen to them. */
-export interface InstanceImpact {
-  readonly replaced: readonly string[];
-  readonly signalled: readonly string[];
-  readonly rewritten: readonly string[];
-  /** The configs that a rollback has restored in a service, which its manifest does not show. */
-  readonly restored?: { readonly before: object; readonly after: object } | undefined;
-}
-
 export interface Backend {
   status(): StatusView;
   resources(kind: ResourceKind): readonly ResourceView[];
@@ -60,14 +47,6 @@ export interface Backend {
    * Returns the declared spec in the form that users may see, for comparison with the current view.
    */
   preview(kind: ResourceKind, declaration: Declaration): unknown;
-  /** What applying this would do to running instances. For `earlier`, see `precheck`. */
-  impactOf(
-    kind: ResourceKind,
-    declaration: Declaration,
-    earlier?: readonly ResourceRequest[],
-  ): InstanceImpact;
-  /** A warning that the user should see before this is applied, or null. */
-  warningFor(kind: ResourceKind, declaration: Declaration): string | null;
   services(): readonly ServiceView[];
   service(name: string): ServiceView | null;
   /** The keys of the services with this full name, whether they were declared here or above. */
@@ -122,14 +101,14 @@ export interface Backend {
   planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
   /** Calls `listener` after each change. Returns a function that unsubscribes it. */
   subscribe(listener: (change: ViewChange) => void): () => void;
-  /**
-   * Returns the result if it needs no log entry, or null if the request must go to the log. The
-   * check assumes that `earlier` has been applied.
-   */
-  precheck(
-    request: ClientRequest,
-    earlier?: readonly ResourceRequest[],
-  ): Result<RequestOutcome, RequestRefusal> | null;
+  previewChange(query: ChangeQuery): Promise<PreviewedChange>;
+  /** Like `submit`, for requests that declare something. Applies all of them or none. */
+  submitChange(
+    query: ChangeQuery,
+    idempotencyKey?: string,
+    sender?: Sender,
+    rights?: SenderRights,
+  ): Promise<Result<RequestOutcome, RequestRefusal>>;
   /**
    * Submits a request to the log. A retry with the same idempotency key is applied only once and
    * gets the same result, as long as the key is remembered. `sender` is recorded in events and the

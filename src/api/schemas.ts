@@ -7,6 +7,7 @@
  */
 
 import * as z from 'zod/mini';
+import { previewSchema } from '../changes/core/schema.ts';
 import { ID_PATTERN, NAME_HINT } from '../core/base/ids.ts';
 import { boundedString, maxItems } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits/limits.ts';
@@ -153,7 +154,11 @@ export const wakeServiceBodySchema = z.strictObject({
 export const applyBodySchema = z.strictObject({
   resources: z.array(z.unknown()).check(maxItems(limits.manifestDocuments)),
 });
-export const applyQuerySchema = z.strictObject({ dryRun: z.optional(flag) });
+export const applyQuerySchema = z.strictObject({
+  dryRun: z.optional(flag),
+  /** From a preview. The request is refused if one of its resources has changed since. */
+  basis: z.optional(z.string()),
+});
 export const migrateBodySchema = z.strictObject({
   cluster: z.optional(nameSchema),
   /** Either `garching/n2`, or `n2` together with `cluster` for a node of a cluster. */
@@ -294,7 +299,7 @@ export const applyResultSchema = z.strictObject({
   /** The kind as it is written in manifests, such as `Service`. */
   kind: z.string(),
   name: z.string(),
-  /** If the effect is `refused`, `error` has the reason. The other resources are still applied. */
+  /** If one resource is `refused`, all are. Those that have caused it have an `error`. */
   effect: z.enum(['created', 'changed', 'unchanged', 'refused']),
   error: z.optional(errorBodySchema.shape.error),
   /**
@@ -327,7 +332,12 @@ export const applyResultSchema = z.strictObject({
   warning: z.optional(z.string()),
 });
 export type ApplyResult = z.output<typeof applyResultSchema>;
-export const applyResponseSchema = list(applyResultSchema);
+export const applyResponseSchema = z.strictObject({
+  items: z.array(applyResultSchema),
+  /** Only in a dry run. */
+  preview: z.optional(previewSchema),
+});
+export type ApplyResponse = z.output<typeof applyResponseSchema>;
 
 export const serviceListSchema = page(serviceViewSchema);
 export const versionListSchema = list(versionViewSchema);

@@ -16,6 +16,7 @@ import {
   addExamples,
   addOutputOption,
   addWaitOptions,
+  addYesOption,
   durationOption,
   selectorOption,
   type WaitFlags,
@@ -191,7 +192,7 @@ function registerLabel(group: Command, shell: Shell, { kind, word, example }: Ch
     )
     .argument('<name>', `name of the ${word}`)
     .argument('<labels...>', 'KEY=VALUE or KEY-');
-  addExamples(label, `tendril ${word} label ${example} ${help.example}`).action(
+  addExamples(addYesOption(label), `tendril ${word} label ${example} ${help.example}`).action(
     async (written: string, words: string[], _flags: unknown, called: Command) => {
       const name = nameOf(word, written);
       const labels = Object.fromEntries(words.map(parseLabelChange));

@@ -17,6 +17,7 @@ import { printable, type Shell } from './shell.ts';
 interface GlobalFlags extends ConnectionFlags {
   readonly requestTimeout?: number;
   readonly trace?: true;
+  readonly yes?: boolean;
 }
 
 /** Runs `work` with a client for the chosen orchestrator, then closes the client. */
@@ -41,6 +42,12 @@ export async function withTransport<T>(
   const transport = new ApiTransport(target, shell.interrupted, {
     headers: traceHeaders(shell, flags),
     retryMs: flags.requestTimeout,
+    async confirm(refusal) {
+      const { canAsk, confirmFacts } = await import('./manifest/questions.ts');
+      if (!flags.yes && !canAsk(shell)) throw refusal;
+      const facts = refusal.details.map(({ message }) => message);
+      await confirmFacts(shell, facts, { yes: flags.yes === true });
+    },
     waiting: (reason) => {
       if (reasons.has(reason)) return;
       reasons.add(reason);

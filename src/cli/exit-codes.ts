@@ -53,6 +53,8 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   certificate_refused: 'refused',
   conflict: 'refused',
   other_application: 'refused',
+  needs_consent: 'refused',
+  changed_since_preview: 'refused',
   would_lose_data: 'refused',
   would_stop_services: 'refused',
   upgrade_needed: 'refused',

@@ -133,8 +133,11 @@ export interface WaitFlags {
 
 /** The options with which `apply` and `plan` turn files into resources. */
 export function addPreparationOptions(command: Command): Command {
-  return addProjectOptions(command)
+  return addYesOption(addProjectOptions(command))
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
-    .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
-    .option('-y, --yes', 'answer yes to all questions');
+    .option('--no-seed', "Compose: start new volumes without the files of the project's folders");
+}
+
+export function addYesOption(command: Command): Command {
+  return command.option('-y, --yes', 'answer yes to all questions');
 }

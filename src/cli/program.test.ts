@@ -12,7 +12,6 @@ import {
   tokenView,
   waitingInstance,
 } from './testing/views.ts';
-import { consequenceOf } from './texts/consequence.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -415,23 +414,13 @@ describe('changes', () => {
     expect(await rig.run('diff -f -', { stdin: reordered })).toMatchObject({ code: 0, stdout: '' });
     const settings = reordered.replace(/stopGrace: .*/, 'stopGrace: 3s');
     const changed = await rig.run('diff -f -', { stdin: settings });
-    expect(changed.stdout).toMatch(
-      /\+ {2}stopGrace: 3s\n(.*\n)*service\/web: replaces no instance\n$/,
-    );
+    expect(changed.stdout).toMatch(/\+ {2}stopGrace: 3s\n/);
+    expect(changed.stdout).not.toContain('restarts');
     expect(changed.stdout).not.toMatch(/^[+-].*"1"/m);
     const version = await rig.run('apply --dry-run -f -', {
       stdin: settings.replace(/A: .1./, 'A: "2"'),
     });
-    expect(version.stdout).toBe('service/web changed (dry run): replaces web-1\n');
-  });
-
-  it.each([
-    [{}, 'replaces no instance'],
-    [{ replaces: ['a', 'b'], rewrites: ['c'] }, 'replaces a, b; changes the files of c'],
-    [{ signals: ['a', 'b'] }, 'changes the files of a, b and sends SIGHUP'],
-  ])('diff says what a change does to instances: %j', (lists, said) => {
-    const result = { kind: 'Config', name: 'web', effect: 'changed' } as const;
-    expect(consequenceOf({ ...result, ...lists })).toBe(said);
+    expect(version.stdout).toBe('service/web changed (dry run)\nweb restarts at root\n');
   });
 
   it('delete, scale, migrate, cordon, drain, remove, revoke', async () => {

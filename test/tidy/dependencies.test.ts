@@ -332,8 +332,10 @@ function featureOf(path: string): string | undefined {
 function moduleOf(path: string): string {
   const [, first = '', second = '', third] = path.split('/');
   if (first === 'core' || first === 'adapters') return `${first}/${second}`;
-  if (!['data', 'features', 'releases', 'services'].includes(first)) return first;
+  if (!['changes', 'data', 'features', 'releases', 'services'].includes(first)) return first;
   const layer =
-    (['data', 'releases'].includes(first) ? second : third) ?? LAYER_OF_LIST[second] ?? 'core';
+    (['changes', 'data', 'releases'].includes(first) ? second : third) ??
+    LAYER_OF_LIST[second] ??
+    'core';
   return layer === 'core' ? 'core/feature' : layer;
 }

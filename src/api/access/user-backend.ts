@@ -10,6 +10,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
+import { isDeclaring } from '../../changes/core/change.ts';
+import type { ChangeQuery, PreviewedChange } from '../../changes/node/change-checker.ts';
 import { ownerKeyOf } from '../../core/access/access-index.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
@@ -17,6 +20,7 @@ import {
   limitedRightsOf,
   type Principal,
   type Scope,
+  type SenderRights,
 } from '../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -25,7 +29,7 @@ import { refused } from '../../core/base/result.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ClientRequest, ResourceRequest } from '../../core/model/requests.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
 import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
@@ -54,6 +58,10 @@ import {
   visibleResource,
 } from './visibility.ts';
 
+type UserChange = Omit<ChangeQuery, 'accepted'> & Partial<Pick<ChangeQuery, 'accepted'>>;
+
+const NEEDS_CONSENT = { code: 'needs_consent', what: '' } as const;
+
 /** The methods of `Backend` that are hidden from routes. */
 type Internal =
   | 'authenticate'
@@ -73,6 +81,8 @@ export interface UserBackendComponents {
 export interface UserBackendInit {
   readonly principal: Principal;
   readonly sender: () => Sender | undefined;
+  /** The harms that the request names in its header. */
+  readonly accepted: () => readonly string[];
   /** Builds the header that tells a cluster where a forwarded request came from. */
   readonly senderHeader: () => Record<string, string>;
   /** Builds the header that continues the request's trace at a child. */
@@ -188,24 +198,6 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   preview(kind: ResourceKind, declaration: Declaration) {
     return this.#reading(kind, declaration.name).preview(kind, declaration);
-  }
-
-  impactOf(kind: ResourceKind, declaration: Declaration, earlier?: readonly ResourceRequest[]) {
-    const impact = this.#writing(kind, declaration.name).impactOf(kind, declaration, earlier);
-    const visible = (ids: readonly string[]) =>
-      ids.filter((id) => seesInstance(this.principal, id));
-    return {
-      replaced: visible(impact.replaced),
-      signalled: visible(impact.signalled),
-      rewritten: visible(impact.rewritten),
-      restored: this.may('configs.read', scopeOfName(declaration.name))
-        ? impact.restored
-        : undefined,
-    };
-  }
-
-  warningFor(kind: ResourceKind, declaration: Declaration) {
-    return this.#writing(kind, declaration.name).warningFor(kind, declaration);
   }
 
   services() {
@@ -354,11 +346,6 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (refusal) throw refusalError(refusal);
   }
 
-  precheck(request: ClientRequest, earlier?: readonly ResourceRequest[]) {
-    this.checkRequest(request);
-    return this.#backend.precheck(request, earlier);
-  }
-
   /** Like `checkRequest`, and then yields the reasons for which features refuse the user. */
   async *refusalsOf(request: ClientRequest) {
     this.checkRequest(request);
@@ -369,19 +356,60 @@ export class UserBackend implements Omit<Backend, Internal> {
       }
   }
 
-  async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
-    for await (const refusal of this.refusalsOf(request)) return refused(refusal);
+  /** Shows only the services that the user may read. */
+  async previewChange(query: UserChange): Promise<PreviewedChange> {
+    for (const part of query.parts) this.checkRequest(part);
+    const preview = await this.#backend.previewChange(this.#withConsent(query));
+    const { details } = visibleRefusal(this.principal, {
+      ...NEEDS_CONSENT,
+      details: preview.harms,
+    });
+    const effects = preview.effects.filter(({ service }) => seesService(this.principal, service));
+    return { ...preview, effects, harms: [...details] };
+  }
+
+  submitChange(query: UserChange, idempotencyKey?: string): ReturnType<Backend['submit']> {
+    return this.#submit(query.parts, idempotencyKey, (parts, ...sent) =>
+      this.#backend.submitChange(this.#withConsent({ ...query, parts }), ...sent),
+    );
+  }
+
+  submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
+    if (isDeclaring(request)) return this.submitChange({ parts: [request] }, idempotencyKey);
+    return this.#submit([request], idempotencyKey, ([completed = request], ...sent) =>
+      this.#backend.submit(completed, ...sent),
+    );
+  }
+
+  #withConsent({ accepted = [], ...query }: UserChange): ChangeQuery {
+    return { ...query, accepted: [...accepted, ...this.#init.accepted()] };
+  }
+
+  async #submit(
+    requests: readonly ClientRequest[],
+    idempotencyKey: string | undefined,
+    send: (
+      requests: ClientRequest[],
+      key?: string,
+      sender?: Sender,
+      rights?: SenderRights,
+    ) => ReturnType<Backend['submit']>,
+  ): ReturnType<Backend['submit']> {
+    for (const [at, request] of requests.entries())
+      for await (const refusal of this.refusalsOf(request))
+        return answerOf(requests.map((_, index) => (index === at ? refused(refusal) : NOT_TRIED)));
     // Scope the idempotency key to the user. Otherwise one user could read the response to
     // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${ownerKeyOf(this.principal)} ${idempotencyKey}`;
-    let completed = request;
-    for (const feature of this.#features)
-      completed = feature.completeRequest?.(this.principal, completed) ?? completed;
+    const completed = requests.map((request) =>
+      this.#features.reduce((one, f) => f.completeRequest?.(this.principal, one) ?? one, request),
+    );
     const rights = limitedRightsOf(this.principal);
-    const outcome = await this.#backend.submit(completed, key, this.#init.sender(), rights);
+    const outcome = await send(completed, key, this.#init.sender(), rights);
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
-    for (const part of partsOf(request))
+    if (outcome.value.results?.some(({ ok }) => !ok)) return outcome;
+    for (const part of requests.flatMap(partsOf))
       for (const feature of this.#features) await feature.requestAccepted?.(this.principal, part);
     return outcome;
   }

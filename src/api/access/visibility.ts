@@ -4,6 +4,8 @@
  *  - access/hide-unknown-events: An event with an unknown subject is only for users who may read
  *    the audit trail.
  */
+
+import { hideCode } from '../../changes/core/consent.ts';
 import { isAllowed, type Principal } from '../../core/access/principal.ts';
 import {
   isSystemEvent,
@@ -15,6 +17,7 @@ import {
 import { unreachable } from '../../core/base/assert.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
+import type { ErrorDetail } from '../../core/model/errors.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
 import type {
   ChildView,
@@ -52,11 +55,20 @@ export function visibleChange(principal: Principal, change: ViewChange): ViewCha
 /** Hides the names of affected volumes and instances that the user may not see. */
 export function visibleRefusal(principal: Principal, refusal: RequestRefusal): RequestRefusal {
   const { code, details, what } = refusal;
+  if (code === 'needs_consent')
+    return { code, what, details: details.map((one) => visibleHarm(principal, one)) };
   if (code !== 'would_lose_data' && code !== 'would_stop_services') return refusal;
   const scopeOf = code === 'would_lose_data' ? scopeOfVolume : scopeOfInstance;
   const isVisible = (field: string) =>
     isAllowed(principal, 'services.read', scopeOf(field.slice(field.indexOf('/') + 1)));
   return { code, what, details: details.filter(({ field }) => isVisible(field)) };
+}
+
+/** The labels of a node can stop the services of any namespace. */
+function visibleHarm(principal: Principal, harm: ErrorDetail): ErrorDetail {
+  const [, subject = ''] = harm.field.split(/[:/@]/);
+  if (isAllowed(principal, 'services.read', scopeOfName(subject))) return harm;
+  return { field: hideCode(harm.field), message: 'This harms a service that you may not read.' };
 }
 
 export function seesService(principal: Principal, name: string): boolean {

@@ -2,12 +2,14 @@
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
+import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { linkSettingsSchema } from '../../core/model/messages/link-settings.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views/views.ts';
+import { pickHeaders } from '../../io/web-socket-proxy.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { forwardBelow, nodesBelow, splitBelow } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
@@ -398,14 +400,13 @@ async function forward(
   const below = splitBelow(name);
   if (below === null) return null;
   ownChild(request, 'cluster', below.child);
-  const key = request.headers['idempotency-key'];
   return forwardBelow(
     { ...context, backend: request.backend },
     {
       method: request.method,
       path: `/v1/${kind}s/${encodeURIComponent(below.rest)}${action}`,
       body: request.body ?? undefined,
-      headers: typeof key === 'string' ? { 'idempotency-key': key } : {},
+      headers: pickHeaders(request.headers, ['idempotency-key', ACCEPT_HEADER]),
       signal: callSignal(reply, context.clock).signal,
     },
     below.child,

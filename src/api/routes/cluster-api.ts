@@ -1,6 +1,7 @@
 /** Forwards requests and streams to the API of a cluster. */
 
 import type { Readable } from 'node:stream';
+import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   completeUpgrade,
@@ -29,6 +30,7 @@ const FORWARDED_REQUEST_HEADERS = [
   'content-length',
   'idempotency-key',
   'last-event-id',
+  ACCEPT_HEADER,
 ] as const;
 const FORWARDED_RESPONSE_HEADERS = [
   'content-type',

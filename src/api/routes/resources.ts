@@ -106,7 +106,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       },
       config: {
         permission: kind.permissions.write,
-        errors: ['impossible', 'limit_reached', 'conflict', 'other_application'],
+        errors: ['impossible', 'limit_reached', 'conflict', 'other_application', 'needs_consent'],
       },
     },
     async (request) => {

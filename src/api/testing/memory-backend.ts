@@ -1,6 +1,8 @@
 /** A backend in memory that applies requests at once, to test the API. */
 
 import type { Duplex, Readable } from 'node:stream';
+import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
+import type { ChangeQuery, PreviewedChange } from '../../changes/node/change-checker.ts';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
@@ -16,7 +18,6 @@ import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/m
 import { replicasOf } from '../../core/model/spec/replica-count.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/spec/self-organising.ts';
-import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { changeOf } from '../../core/model/spec/spec-change.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
 import type { RebalancePlan } from '../../core/model/views/rebalance.ts';
@@ -48,7 +49,7 @@ import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import type { SiteView } from '../../services/sites/core/schema.ts';
-import type { Backend, InstanceImpact } from '../backend.ts';
+import type { Backend } from '../backend.ts';
 
 type Outcome = Result<RequestOutcome, RequestRefusal>;
 
@@ -140,16 +141,26 @@ export class MemoryBackend implements Backend {
     return kind.preview?.(declaration, this.#core.viewContext(0)) ?? declaration.spec;
   }
 
-  warningFor(): string | null {
-    return null;
+  /** Knows only that a new program restarts the instances of a service. */
+  async previewChange({ parts }: ChangeQuery): Promise<PreviewedChange> {
+    const applied = parts.map((part) => (part.type === 'applyService' ? [part] : []));
+    const effects = applied.flat().flatMap(({ name, spec }) => {
+      const service = this.service(name);
+      const action = service && changeOf(service.spec, spec) === 'instances' ? 'restart' : 'stay';
+      const own = this.instances().filter((instance) => instance.service === name);
+      return own.map(({ id }) => ({ service: name, action, site: 'root', instance: id }) as const);
+    });
+    const services = applied.map((own) => new Set(own.map(({ name }) => name)));
+    return { results: parts.map(() => NOT_TRIED), services, effects, harms: [], basis: '' };
   }
 
-  /** Of services only. */
-  impactOf(_kind: ResourceKind, { name, spec }: Declaration): InstanceImpact {
-    const service = this.service(name);
-    const isReplaced = service && changeOf(service.spec, spec as ServiceSpec) === 'instances';
-    const own = this.instances().filter((instance) => instance.service === name);
-    return { replaced: isReplaced ? own.map(({ id }) => id) : [], signalled: [], rewritten: [] };
+  async submitChange({ beforePart, parts }: ChangeQuery, key?: string): Promise<Outcome> {
+    const results: Outcome[] = [];
+    for (const [at, part] of parts.entries()) {
+      beforePart?.(at, this.#core.viewContext(0));
+      results.push(await this.submit(part, key && `${key}/${at}`));
+    }
+    return answerOf(results);
   }
 
   services = () => [...this.#services.values()];
@@ -285,7 +296,6 @@ export class MemoryBackend implements Backend {
     return { instance, address, port, why: `the first, for ${user}` };
   }
 
-  precheck = () => null;
   usersOf = () => null;
 
   versions(name: string): readonly VersionView[] | null {
@@ -363,6 +373,7 @@ export class MemoryBackend implements Backend {
           spec: { ...spec, replicas: request.replicas },
         });
       }
+      case 'applyChange':
       case 'approveMachine':
       case 'referMachine':
       case 'claimSerial':

@@ -6,7 +6,7 @@
 import type * as z from 'zod/mini';
 import {
   type ApplyOutcome,
-  type ApplyResult,
+  type ApplyResponse,
   applyResponseSchema,
   chainVerdictSchema,
   clusterListSchema,
@@ -68,6 +68,7 @@ import {
   type VersionView,
   type VolumeView,
 } from '../../core/model/views/views.ts';
+import type { ApplyOptions } from '../manifest/apply-all.ts';
 import { accept } from './accept.ts';
 import { joinNodePages, joinPages, type ListPage, type NamedItem, readPages } from './pages.ts';
 import { readServerSentEvents } from './sse.ts';
@@ -128,16 +129,20 @@ export class ApiClient {
    * Returns one result per resource, in order. A refused resource does not keep the others from
    * being applied.
    */
-  async apply(
+  async apply(resources: readonly Resource[], options: ApplyOptions) {
+    return (await this.applyFile(resources, options)).items;
+  }
+
+  async applyFile(
     resources: readonly Resource[],
-    options: { readonly dryRun: boolean },
-  ): Promise<readonly ApplyResult[]> {
-    const path = options.dryRun ? '/v1/apply?dryRun=true' : '/v1/apply';
+    { basis, dryRun }: ApplyOptions,
+  ): Promise<ApplyResponse> {
+    const query = dryRun ? '?dryRun=true' : basis ? `?basis=${encodeURIComponent(basis)}` : '';
+    const path = `/v1/apply${query}`;
     const body = { resources: resources.map(encodeResource) };
     // The orchestrator may have to wait for a registry.
     const waitMs = /"(?:image|source)":/.test(JSON.stringify(body)) ? limits.imageResolveMs : 0;
-    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs }))
-      .items;
+    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs }));
   }
 
   deleteService(name: string): Promise<ApplyOutcome> {

@@ -19,6 +19,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { Addresses } from '../../core/base/addresses.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -48,6 +49,8 @@ export interface TransportOptions {
   readonly retryMs?: number | undefined;
   /** Called once for a request that takes more than a second. */
   readonly waiting?: (reason: string) => void;
+  /** Throws unless the user accepts the harms for which a request was refused. */
+  readonly confirm?: (refusal: CodedError) => Promise<void>;
 }
 
 export interface StreamOptions {
@@ -205,7 +208,23 @@ export class ApiTransport {
    * Sends a request and resolves to the parsed JSON of a 2xx response. Rejects with a CodedError.
    * `waitMs` is how long the orchestrator was asked to wait for an event.
    */
-  json(
+  async json(method: string, path: string, options: JsonOptions = {}): Promise<unknown> {
+    const { confirm } = this.#options;
+    for (let headers = options.headers; ;)
+      try {
+        return await this.#json(method, path, { ...options, ...(headers && { headers }) });
+      } catch (error) {
+        if (!confirm || !(error instanceof CodedError) || error.code !== 'needs_consent')
+          throw error;
+        const named = headers?.[ACCEPT_HEADER]?.split(',') ?? [];
+        const fields = error.details.map(({ field }) => field);
+        if (fields.every((field) => named.includes(field))) throw error;
+        await confirm(error);
+        headers = { ...headers, [ACCEPT_HEADER]: [...named, ...fields].join() };
+      }
+  }
+
+  #json(
     method: string,
     path: string,
     { cluster = this.cluster, isPoll, waitMs, ...options }: JsonOptions = {},

@@ -2,6 +2,8 @@
 
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
+import { showEffects, showHarms } from '../../changes/cli/show-preview.ts';
+import type { ChangePreview } from '../../changes/core/schema.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import type { ServiceView } from '../../core/model/views/views.ts';
@@ -27,11 +29,11 @@ import {
 import { formatJson } from '../output/json.ts';
 import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
-import { consequenceOf } from '../texts/consequence.ts';
 
 interface ApplyFlags extends UpdateWaitFlags, PreparationFlags, NowFlag {
   readonly output: 'text' | 'json' | 'name';
   readonly commit?: string;
+  readonly basis?: string;
 }
 
 export function register(program: Command, shell: Shell): void {
@@ -40,14 +42,18 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Creates or updates resources to match the files.\n\n' +
         'A file contains YAML or JSON documents with `apiVersion: tendril/v1`, or is a Docker Compose file or an edgeIO deployment file. ' +
-        'All files are checked before the first request is sent.',
+        'The resources are applied together or not at all. A change that would stop a site, leave data behind or end backups needs confirmation.',
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option(
       '--commit <revision>',
       "record this Git commit, such as HEAD, in the application's history",
     )
-    .option('--dry-run', 'show what would change, and change nothing');
+    .option('--dry-run', 'show what would change, and change nothing')
+    .option(
+      '--basis <code>',
+      'refuse if a resource has changed since the dry run that gave this code with -o json',
+    );
   addNowOption(addPreparationOptions(command));
   addOutputOption(addUpdateWaitOptions(command, 'all services are running'), [
     'text',
@@ -87,7 +93,8 @@ export async function applyAndWait(
   const { client, shell } = context;
   const resources = manifests.map((manifest) => manifest.resource);
   const hooked = flags.dryRun ? [] : await withHooks(manifests);
-  let apply = () => applyAll(client, resources, flags.dryRun === true);
+  let apply = () =>
+    applyAll(client, resources, { dryRun: flags.dryRun === true, basis: flags.basis });
   for (const { hooks, own } of hooked) {
     const inner = apply;
     apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
@@ -96,8 +103,8 @@ export async function applyAndWait(
   const hasInputs = resources.some(({ kind }) => kind !== 'Service');
   const before =
     (flags.wait || flags.now) && !flags.dryRun && hasInputs ? await readVersions(client) : null;
-  const results = await apply();
-  report(shell, results, flags);
+  const { items: results, preview } = await apply();
+  report(shell, results, preview, flags);
   refuse(results, manifests);
   if (flags.now && !flags.dryRun) await expedite(context, results, before);
   if (flags.dryRun) return;
@@ -197,10 +204,11 @@ function withHooks(manifests: readonly Manifest[]) {
 function report(
   shell: Shell,
   results: readonly ApplyResult[],
+  preview: ChangePreview,
   { output, dryRun }: ApplyFlags,
 ): void {
   if (output === 'json') {
-    shell.stdout.write(formatJson({ items: results }));
+    shell.stdout.write(formatJson({ items: results, ...(dryRun && { preview }) }));
     return;
   }
   const paint = painter(wantsColour(shell));
@@ -208,9 +216,7 @@ function report(
     const { effect } = result;
     if (effect === 'refused') continue;
     const said = effect === 'unchanged' ? paint.dim(effect) : paint.good(effect);
-    const trial = dryRun
-      ? ` (dry run)${effect === 'changed' ? `: ${consequenceOf(result)}` : ''}`
-      : '';
+    const trial = dryRun ? ' (dry run)' : '';
     shell.stdout.write(
       output === 'name' ? `${referenceTo(result)}\n` : `${referenceTo(result)} ${said}${trial}\n`,
     );
@@ -219,4 +225,6 @@ function report(
     if (result.warning)
       shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(result.warning)}\n`);
   }
+  if (output === 'text') showEffects(shell, preview);
+  showHarms(shell, preview);
 }

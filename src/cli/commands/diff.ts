@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { createTwoFilesPatch } from 'diff';
 import type { ApplyResult } from '../../api/schemas.ts';
+import { showEffects, showHarms } from '../../changes/cli/show-preview.ts';
 import { must } from '../../core/base/assert.ts';
 import type { MemberEffect } from '../../core/kinds/kind.ts';
 import type { ApplicationView } from '../../services/applications/core/view-schema.ts';
@@ -15,18 +16,20 @@ import { withPrepared } from '../manifest/prepare-applications.ts';
 import { addExamples, addProjectOptions, FILES, fileOption } from '../options.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
-import { consequenceOf } from '../texts/consequence.ts';
 import type { ManifestService } from '../written-service.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = program
     .command('diff')
     .description(
-      'Shows what `tendril apply` would change, as a unified diff, and which instances it would replace.\n\n' +
+      'Shows what `tendril apply` would change, as a unified diff, and what would start, stop or restart at each site.\n\n' +
         'Exit codes: 0 no differences, 1 differences, 2 or more an error.',
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption);
-  addProjectOptions(command);
+  addProjectOptions(command).option(
+    '--no-build',
+    'Compose: assume that built images stay as they are',
+  );
   addExamples(
     command,
     'tendril diff -f web.yaml',
@@ -34,7 +37,7 @@ export function register(program: Command, shell: Shell): void {
   ).action(async (flags: { filename: readonly string[] }, called: Command) => {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
     const manifests = await manifestsOf(shell, called, flags.filename);
-    const results = await withClient(shell, called, (client) =>
+    const { items: results, preview } = await withClient(shell, called, (client) =>
       withPrepared(
         { client, shell, command: called },
         manifests,
@@ -43,7 +46,7 @@ export function register(program: Command, shell: Shell): void {
           applyAll(
             client,
             prepared.map((manifest) => manifest.resource),
-            true,
+            { dryRun: true },
           ),
       ),
     );
@@ -51,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
     const paint = painter(wantsColour(shell));
     let differs = false;
     for (const result of results) {
-      const { before, warning } = result;
+      const { warning } = result;
       if (warning) shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(warning)}\n`);
       if (result.effect === 'unchanged') continue;
       const after = must(result.after, 'the resource after a dry run');
@@ -62,8 +65,9 @@ export function register(program: Command, shell: Shell): void {
         );
         if (then !== now) shell.stdout.write(formatDiff(paint, referenceTo(part), then, now));
       }
-      if (before) shell.stdout.write(`${referenceTo(result)}: ${consequenceOf(result)}\n`);
     }
+    showEffects(shell, preview);
+    showHarms(shell, preview);
     if (differs) throw new Exit('failed');
   });
 }

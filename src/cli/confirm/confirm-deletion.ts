@@ -1,7 +1,6 @@
 /** Asks before a command erases data or stops sites. */
 import { listNames } from '../../core/base/list-names.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
-import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import { unlessForbidden } from '../api/unless-forbidden.ts';
 import type { HookContext } from '../feature.ts';
 import type { Reference } from '../kinds.ts';
@@ -15,8 +14,6 @@ export async function confirmDeletion(
 ): Promise<void> {
   const namesOf = (kind: string) =>
     references.flatMap((one) => (one.kind === kind ? one.name : []));
-  const sites = new Map(namesOf('site').map((name) => [name, {}]));
-  if (sites.size > 0) await confirmLostLabels({ ...context, flags }, sites);
   await confirmStopsAtAllSites(context, references, flags);
   const facts = await describeErasures(context, namesOf('volume'));
   if (facts.length > 0) await confirmFacts(context.shell, facts, flags);

@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { WebSocketServer } from 'ws';
+import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
@@ -15,7 +16,13 @@ import type { ApiTransport } from '../api/transport.ts';
 import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
 import { BrowserAccess, checkOrigin } from './browser-access.ts';
 
-const REQUEST_HEADERS = ['accept', 'content-type', 'idempotency-key', 'last-event-id'];
+const REQUEST_HEADERS = [
+  'accept',
+  'content-type',
+  'idempotency-key',
+  'last-event-id',
+  ACCEPT_HEADER,
+];
 /**
  * The response headers that are passed to the browser. The page reads the orchestrator's time from
  * `date`.

@@ -1,5 +1,6 @@
 /** Sends the resources of manifests to the API, for the command line and the dashboard. */
-import type { ApplyResult } from '../../api/schemas.ts';
+import type { ApplyResponse, ApplyResult } from '../../api/schemas.ts';
+import type { ChangePreview } from '../../changes/core/schema.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { shortName } from '../../core/base/namespaces.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
@@ -8,37 +9,53 @@ import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { scopeName } from '../../services/applications/core/scoped-names.ts';
 import type { Manifest } from './parse-manifests.ts';
 
+export interface ApplyOptions {
+  readonly dryRun: boolean;
+  /** From a preview of the same resources. */
+  readonly basis?: string | undefined;
+}
+
 interface ApplyClient {
-  apply(
-    resources: readonly Resource[],
-    options: { readonly dryRun: boolean },
-  ): Promise<readonly ApplyResult[]>;
+  applyFile(resources: readonly Resource[], options: ApplyOptions): Promise<ApplyResponse>;
 }
 
 /** Applies the resources, splitting them into several requests if they are too large for one. */
 export async function applyAll(
   client: ApplyClient,
   resources: readonly Resource[],
-  dryRun: boolean,
-): Promise<ApplyResult[]> {
-  const results: ApplyResult[] = [];
-  let batch: Resource[] = [];
-  let bytes = 0;
-  // Sort the resources so that dependencies come first, even if they end up in different requests.
+  { basis, dryRun }: ApplyOptions,
+): Promise<{ readonly items: ApplyResult[]; readonly preview: ChangePreview }> {
+  const responses: ApplyResponse[] = [];
+  for (const [at, batch] of splitIntoRequests(resources).entries()) {
+    const response = await client.applyFile(batch, { dryRun, basis: basis?.split('.')[at] });
+    responses.push(response);
+    if (!dryRun && response.items.some(({ error }) => error)) break;
+  }
+  const previews = responses.flatMap(({ preview }) => preview ?? []);
+  const preview = {
+    effects: previews.flatMap(({ effects }) => effects),
+    harms: previews.flatMap(({ harms }) => harms),
+    basis: previews.map((one) => one.basis).join('.'),
+  };
+  return { items: responses.flatMap(({ items }) => items), preview };
+}
+
+/** Sorts the resources so that dependencies come first, even if they end up in different requests. */
+function splitIntoRequests(resources: readonly Resource[]): Resource[][] {
+  const batches: Resource[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
   for (const resource of KINDS.flatMap(({ kind }) =>
     resources.filter((one) => one.kind === kind),
   )) {
     const size = new TextEncoder().encode(JSON.stringify(resource)).length + 1;
-    if (batch.length > 0 && bytes + size > limits.requestBodyBytes - ENVELOPE_BYTES) {
-      results.push(...(await client.apply(batch, { dryRun })));
-      batch = [];
+    if (bytes + size > limits.requestBodyBytes - ENVELOPE_BYTES) {
+      batches.push([]);
       bytes = 0;
     }
-    batch.push(resource);
+    batches.at(-1)?.push(resource);
     bytes += size;
   }
-  if (batch.length > 0) results.push(...(await client.apply(batch, { dryRun })));
-  return results;
+  return batches;
 }
 
 const ENVELOPE_BYTES = 64;

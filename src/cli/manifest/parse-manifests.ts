@@ -37,7 +37,6 @@ export interface Manifest {
   /** See `PlacedResource`. */
   readonly localWork?: unknown;
   readonly survey?: readonly Resource[] | undefined;
-  readonly inactiveServices?: readonly string[];
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);

@@ -26,8 +26,6 @@ export interface PlacedResource {
    * any site. They are not sent, and a service that is invalid without those values is missing.
    */
   readonly survey?: readonly Resource[] | undefined;
-  /** The services of a project that are left out, because their profiles are not active. */
-  readonly inactiveServices?: readonly string[];
 }
 
 /** The flags that only a project has. They take precedence over its files. */

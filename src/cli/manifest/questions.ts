@@ -3,7 +3,6 @@ import { createInterface } from 'node:readline';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { printable, type Shell } from '../shell.ts';
-import type { Preparation } from './prepare-applications.ts';
 
 interface Question {
   /** The situation, in complete sentences. */
@@ -46,26 +45,14 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
   throw new Exit('interrupted');
 }
 
-/** Throws unless the user accepts these consequences for a resource. A dry run only warns. */
-export async function confirmChange(
-  { flags, shell }: Pick<Preparation, 'flags' | 'shell'>,
-  name: string,
-  facts: readonly string[],
-  hint: string,
-): Promise<void> {
-  if (!flags.yes && flags.onUnconfirmed)
-    return flags.onUnconfirmed(name, [...facts, hint].join(' '));
-  await confirmFacts(shell, facts, flags, hint);
-}
-
-/** Like `confirmChange`, for a command that applies no manifest. */
+/** Throws unless the user accepts these consequences. */
 export async function confirmFacts(
-  shell: Preparation['shell'],
+  shell: Shell,
   facts: readonly string[],
-  flags: Pick<Preparation['flags'], 'dryRun' | 'yes'> = {},
+  flags: { readonly yes?: boolean } = {},
   hint = 'To continue, add --yes.',
 ): Promise<void> {
-  if (flags.yes || flags.dryRun) {
+  if (flags.yes) {
     for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
     return;
   }

@@ -18,7 +18,6 @@ import type { Changes, RequestResult } from '../orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import type { ViewContext } from '../orchestrator/views/views.ts';
-import type { Impact } from './impact.ts';
 
 /** The contents of a manifest, without the header. */
 export interface Declaration<Spec = unknown> {
@@ -144,13 +143,10 @@ export interface ResourceKind<
   compareMembers?(before: View['spec'] | undefined, after: View['spec']): MemberEffect[];
   /** The spec for YAML output, with units. Parsing the result must give the same spec. */
   writtenSpec?(spec: Spec): unknown;
-  /** What applying this would do to running instances. */
-  impact(declaration: Declaration<Stored>, context: ViewContext): readonly Impact[];
-  /** The fields that a rollback has filled in, now and after `earlier` and this are applied. */
+  /** The fields that a rollback has filled in, now and after this is applied. */
   compareRestored?(
     declaration: Declaration<Stored>,
     context: ViewContext,
-    earlier: readonly ResourceRequest[],
   ): { readonly before: object; readonly after: object } | undefined;
   /** A warning to show before the declaration is applied, or null if there is none. */
   warning?(declaration: Declaration<Stored>, context: ViewContext): string | null;

@@ -199,6 +199,16 @@ const table = {
     message: 'The name belongs to something else',
     hint: 'To change a member of an application, apply the whole application. Otherwise, choose another name or namespace.',
   },
+  needs_consent: {
+    status: 409,
+    message: 'This change needs confirmation',
+    hint: 'Nothing was changed. To continue, add --yes, or name each fact in the header Tendril-Accept or in accept of the manifest.',
+  },
+  changed_since_preview: {
+    status: 409,
+    message: 'A resource has changed since the preview',
+    hint: 'Nothing was changed. Preview the change again.',
+  },
   would_lose_data: {
     status: 409,
     message: 'This would give up data',

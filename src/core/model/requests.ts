@@ -1,6 +1,8 @@
 /** The requests that change the state of an orchestrator, as its state machine receives them. */
 
+import type { ApplyChange } from '../../changes/core/change.ts';
 import type { FeatureRequest } from '../../features/requests.ts';
+import type { Result } from '../base/result.ts';
 import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
@@ -33,6 +35,7 @@ export interface ResourceRequest {
 }
 
 export type ClientRequest =
+  | ApplyChange
   | FeatureRequest
   | ApplicationRequest
   | ServiceRequest
@@ -198,6 +201,8 @@ export interface RequestOutcome {
   readonly name: string;
   /** For a request with several parts, such as the members of an application: their effects. */
   readonly effects?: readonly RequestOutcome['effect'][];
+  /** For a change with several parts: their results. Unless all are ok, none was applied. */
+  readonly results?: readonly Result<RequestOutcome, RequestRefusal>[];
   /** The resulting version of an application, and when that application was created. */
   readonly application?: { readonly version: number; readonly createdAtMs: number };
 }

@@ -268,8 +268,14 @@ export class Orchestrator {
    * null otherwise.
    */
   refuseOutage(child: string, nowMs: number): RequestRefusal | null {
-    this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
-    return refuseOutage(this.state, child, (...asked) => this.#placer.placesOf(...asked));
+    return refuseOutage(this.state, child, this.findPlaces(nowMs));
+  }
+
+  findPlaces(nowMs: number): Placer['placesOf'] {
+    return (...asked) => {
+      this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
+      return this.#placer.placesOf(...asked);
+    };
   }
 
   chooseMoveTarget(move: VolumeMove, nowMs: number): Result<string, string> {
@@ -426,7 +432,8 @@ export class Orchestrator {
       this.#proposals.committed(proposal, changes.answer);
     }
     // Replayed entries publish no events, except for a manual recovery, which happened offline.
-    if (this.#isReady) this.#announce(changes);
+    const all = changes.nested.length > 0 ? changes.nested : [changes];
+    if (this.#isReady) for (const one of all) this.#announce(one);
     else if (logged.command.type === 'recovered')
       this.#context.addOnce(changes.events, logged.atMs);
     if (changes.restartingChild !== null) {
@@ -435,7 +442,7 @@ export class Orchestrator {
       const sinceMs = this.#isReady ? nowMs : nowMs - clock.ageOf(logged.atMs);
       observations.restartExpected(changes.restartingChild, sinceMs);
     }
-    this.#publish(changes);
+    for (const one of all) this.#publish(one);
     this.#snapshots.entryApplied(index, data);
     // If the uplink has reconnected since these access changes were sent, restart it. The digest in
     // the new hello did not include them, so a revocation could otherwise be lost.

@@ -1,22 +1,21 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
 import type { Duplex, Readable } from 'node:stream';
+import {
+  ChangeChecker,
+  type ChangeQuery,
+  type PreviewedChange,
+} from '../../changes/node/change-checker.ts';
 import type { Identity, Principal, SenderRights } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import type { Result } from '../../core/base/result.ts';
-import type { Impact } from '../../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
 import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
-import type {
-  ClientRequest,
-  RequestOutcome,
-  RequestRefusal,
-  ResourceRequest,
-} from '../../core/model/requests.ts';
+import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
 import type { AuditFilter, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
@@ -129,25 +128,6 @@ export class OrchestratorBackend {
 
   preview(kind: ResourceKind, declaration: Declaration): unknown {
     return kind.preview ? kind.preview(declaration, this.#context()) : declaration.spec;
-  }
-
-  impactOf(kind: ResourceKind, declaration: Declaration, earlier: readonly ResourceRequest[] = []) {
-    const impact = kind.impact(declaration, this.#context());
-    const instancesThatAre = (wanted: Impact['instances']): readonly string[] =>
-      impact
-        .filter(({ instances }) => instances === wanted)
-        .flatMap(({ service }) => this.#state.instancesOf(service))
-        .flatMap(({ id, leaving }) => (leaving === null ? id : []));
-    return {
-      replaced: instancesThatAre('replaced'),
-      signalled: instancesThatAre('signalled'),
-      rewritten: instancesThatAre('rewritten'),
-      restored: kind.compareRestored?.(declaration, this.#context(), earlier),
-    };
-  }
-
-  warningFor(kind: ResourceKind, declaration: Declaration): string | null {
-    return kind.warning?.(declaration, this.#context()) ?? null;
   }
 
   services(): readonly ServiceView[] {
@@ -287,13 +267,28 @@ export class OrchestratorBackend {
     });
   }
 
+  async previewChange(query: ChangeQuery): Promise<PreviewedChange> {
+    return new ChangeChecker(this.#components).preview(query);
+  }
+
+  submitChange(
+    query: ChangeQuery,
+    idempotencyKey?: string,
+    sender?: Sender,
+    rights?: SenderRights,
+  ) {
+    return new ChangeChecker(this.#components).submit(query, (change) =>
+      this.#components.driver.submit(change, idempotencyKey, sender, rights),
+    );
+  }
+
   async submit(
     request: ClientRequest,
     idempotencyKey?: string,
     sender?: Sender,
     rights?: SenderRights,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
-    const answer = this.precheck(request);
+    const answer = this.#checker.precheck(request);
     if (answer) return answer;
     const prepared = await this.#checker.prepare(request);
     if (!prepared.ok) return prepared;
@@ -370,13 +365,6 @@ export class OrchestratorBackend {
     if (kind === 'service') return { kind, name, view: this.service(name) };
     if (kind === 'instance') return { kind, name, view: this.instance(name) };
     return kind === 'child' ? { kind, name, view: this.child(name) } : null;
-  }
-
-  precheck(
-    request: ClientRequest,
-    earlier?: readonly ResourceRequest[],
-  ): Result<RequestOutcome, RequestRefusal> | null {
-    return this.#checker.precheck(request, earlier);
   }
 }
 

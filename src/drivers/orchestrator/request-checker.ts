@@ -8,7 +8,6 @@ import type {
   ClientRequest,
   RequestOutcome,
   RequestRefusal,
-  ResourceRequest,
   ServiceRequest,
 } from '../../core/model/requests.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
@@ -17,12 +16,9 @@ import type { ChildView } from '../../core/model/views/views.ts';
 import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { claimOn } from '../../core/orchestrator/state/queries.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
-import {
-  storeTemporarily,
-  withTemporaryResources,
-} from '../../services/applications/core/check-members.ts';
 import { refuseHeldPorts } from '../../services/applications/core/held-ports.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { totalNeedOf } from '../../services/applications/core/total-need.ts';
@@ -43,7 +39,19 @@ export interface RequestHooks {
    */
   refuseRequest?(request: ClientRequest): RequestRefusal | null;
   /** Does the I/O that must precede the log entry. Resolves to the request to propose. */
-  prepareRequest?(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>>;
+  prepareRequest?(
+    request: ClientRequest,
+    context?: PreparationContext,
+  ): Promise<Result<ClientRequest, RequestRefusal>>;
+  /** The conversions of per-site projects that are due in a copy of the state. */
+  findConversions?(state: OrchestratorState): Promise<readonly ClientRequest[]>;
+}
+
+export interface PreparationContext {
+  /** The state that the request will meet, which includes the earlier parts of its change. */
+  readonly state: OrchestratorState;
+  /** Nothing may be stored. */
+  readonly isDryRun: boolean;
 }
 
 export interface RequestCheckerComponents {
@@ -76,22 +84,8 @@ export class RequestChecker {
     });
   }
 
-  /**
-   * Returns the response to a request that needs no log entry, or null if the request has to go to
-   * the log. A dry run passes the resources that a real run would have stored by now as `earlier`.
-   */
-  precheck(
-    request: ClientRequest,
-    earlier: readonly ResourceRequest[] = [],
-  ): Result<RequestOutcome, RequestRefusal> | null {
-    const { state } = this.#components.driver.core;
-    return withTemporaryResources(state, earlier, () => {
-      for (const resource of earlier) storeTemporarily(state, resource);
-      return this.#check(request);
-    });
-  }
-
-  #check(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+  /** Returns the response to a request that needs no log entry, or else null. */
+  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     // While the disk reserve is low, refuse requests that create something in a namespace, because
     // they can store a lot of data.
     if (definitionOf(request).createsIn !== null && this.#components.isReserveLow()) {
@@ -145,20 +139,24 @@ export class RequestChecker {
   }
 
   /** Call this if `precheck` has returned null. Resolves to the request to propose. */
-  async prepare(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>> {
+  async prepare(
+    request: ClientRequest,
+    isDryRun = false,
+  ): Promise<Result<ClientRequest, RequestRefusal>> {
     if (request.type === 'applyApplication') {
       const members: MemberRequest[] = [];
       for (const member of request.members) {
-        const prepared = await this.prepare(member);
+        const prepared = await this.prepare(member, isDryRun);
         if (!prepared.ok) return prepared;
         members.push(prepared.value as MemberRequest); // preparing keeps the type of a request
       }
       return ok({ ...request, members });
     }
+    const context = { state: this.#components.driver.core.state, isDryRun };
     let prepared: Result<ClientRequest, RequestRefusal> = ok(request);
     for (const feature of this.#components.hooks)
       if (prepared.ok && feature.prepareRequest)
-        prepared = await feature.prepareRequest(prepared.value);
+        prepared = await feature.prepareRequest(prepared.value, context);
     return prepared;
   }
 

@@ -5,7 +5,12 @@ import type { ApplyOutcome } from '../../api/schemas.ts';
 import type { ApiClient } from '../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';
 import type { Reference } from '../../cli/kinds.ts';
-import { addExamples, addUpdateWaitOptions, type UpdateWaitFlags } from '../../cli/options.ts';
+import {
+  addExamples,
+  addUpdateWaitOptions,
+  addYesOption,
+  type UpdateWaitFlags,
+} from '../../cli/options.ts';
 import type { Shell } from '../../cli/shell.ts';
 import {
   changeApplication,
@@ -64,7 +69,7 @@ export function register(program: Command, shell: Shell): void {
       'a VERSION, a commit or a date from `tendril history` (default: the last release that worked)',
       readChoice,
     );
-  addUpdateWaitOptions(command, 'all instances have that version');
+  addUpdateWaitOptions(addYesOption(command), 'all instances have that version');
   addExamples(
     command,
     'tendril rollback web',

@@ -93,12 +93,11 @@ export function compareRestoredContents(
   state: OrchestratorState,
   service: ServiceRecord,
   declared: ServiceSpec,
-  resources: Contents = state,
 ) {
   const { cause = 'apply' } = entriesOf(state, subjectOf(service)).at(-1) ?? {};
   if (cause === 'apply' || service.application !== undefined) return undefined;
   const pick = ({ blobs, env, files }: ServiceSpec) => ({ env, files, ...(blobs && { blobs }) });
   const before = pick(must(service.specs.get(service.generation), 'current spec'));
-  const after = pick(previewContents(resources, declared, namespaceOf(service.key)));
+  const after = pick(previewContents(state, declared, namespaceOf(service.key)));
   return isEqual(before, after) ? undefined : { before, after };
 }

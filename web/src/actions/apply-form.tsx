@@ -1,10 +1,12 @@
 /** Applies manifests in three steps: the text, the preview of its changes, and the results. */
+
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';
+import { describeEffects } from '../../../src/changes/cli/describe-effects.ts';
+import type { ChangePreview } from '../../../src/changes/core/schema.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';
 import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views/views.ts';
-import type { DataRisk } from '../../../src/services/applications/cli/data-risks.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
 import type { openEditor } from '../editor/editor.ts';
 import type { Closable } from './action-dialog.tsx';
@@ -16,14 +18,13 @@ import {
   type ManifestText,
   type ParsedManifests,
   parseManifestText,
-  readDataRisks,
   readManifestFile,
 } from './manifests.ts';
 import { useAttempt } from './use-attempt.ts';
 
 interface Review extends ParsedManifests {
-  readonly results: readonly ApplyResult[];
-  readonly risks: readonly DataRisk[];
+  readonly items: readonly ApplyResult[];
+  readonly preview: ChangePreview;
   readonly isApplied: boolean;
 }
 
@@ -82,8 +83,7 @@ function Editor({
     event.preventDefault();
     void attempt(async () => {
       const parsed = await parseManifestText(manifest, namespace);
-      const results = await applyResources(parsed.resources, true);
-      setReview({ ...parsed, results, risks: await readDataRisks(results), isApplied: false });
+      setReview({ ...parsed, ...(await applyResources(parsed.resources)), isApplied: false });
     });
   };
   const frame = useRef<HTMLDivElement>(null);
@@ -146,17 +146,17 @@ interface ChangesProps extends Closable {
 
 function Changes({ words, review, setReview, onClose }: ChangesProps) {
   const { attempt, error, isBusy } = useAttempt();
-  const { isApplied, notes, resources, results, risks } = review;
+  const { isApplied, notes, preview, resources, items: results } = review;
   // Each step removes the element that had the focus.
   const title = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => title.current?.focus(), [isApplied]);
   const hasChanges = results.some(({ effect }) => effect === 'created' || effect === 'changed');
   const apply = () =>
     attempt(async () =>
-      setReview({ ...review, results: await applyResources(resources, false), isApplied: true }),
+      setReview({ ...review, ...(await applyResources(resources, preview)), isApplied: true }),
     );
   const isRefused = results.some(({ effect }) => effect === 'refused');
-  const action = risks.length > 0 ? 'Apply anyway' : 'Apply';
+  const action = preview.harms.length > 0 ? 'Apply anyway' : 'Apply';
   const withoutChanges = isRefused ? 'This cannot be applied' : 'There is nothing to apply';
   const heading = hasChanges ? 'Preview: nothing has been applied yet' : withoutChanges;
   return (
@@ -164,10 +164,10 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
       <h3 ref={title} class="step" tabIndex={-1}>
         {isApplied ? 'Results' : heading}
       </h3>
-      {risks.length > 0 && !isApplied && (
-        <Notice health="bad" title="This change puts data at risk">
-          {risks.map(({ facts, remedy }) => (
-            <p key={facts[0]}>{[...facts, remedy].join(' ')}</p>
+      {preview.harms.length > 0 && (
+        <Notice health="bad" title="This change needs confirmation">
+          {preview.harms.map(({ field, message }) => (
+            <p key={field}>{message}</p>
           ))}
         </Notice>
       )}
@@ -178,6 +178,9 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
           ))}
         </Notice>
       )}
+      {describeEffects(preview).map((line) => (
+        <p key={line}>{line}</p>
+      ))}
       <ApplyResults results={results} isApplied={isApplied} onClose={onClose} />
       <ErrorNotice error={error} />
       <div class="dialog-foot" aria-busy={isBusy}>

@@ -3,7 +3,6 @@ import { structuredPatch } from 'diff';
 import { useMemo } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';
-import { consequenceOf } from '../../../src/cli/texts/consequence.ts';
 import { RequestError } from '../api/error.ts';
 import { Badge } from '../components/badge.tsx';
 import { ErrorNotice, Notice } from '../components/states.tsx';
@@ -51,7 +50,6 @@ export function ApplyResults({ results, isApplied, onClose }: ApplyResultsProps)
                 )}
               </strong>
               <Badge health={EFFECTS[effect]} label={isPlanned ? `will be ${effect}` : effect} />
-              {isPlanned && result.before && <span class="muted">{consequenceOf(result)}</span>}
             </div>
             {warning && (
               <Notice health="warning" title="This resource needs attention">

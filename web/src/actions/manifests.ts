@@ -1,7 +1,8 @@
 /** Reads and applies manifests with the code of `tendril apply`. */
 
-import type { ApplyResult } from '../../../src/api/schemas.ts';
-import { applyAll } from '../../../src/cli/manifest/apply-all.ts';
+import type { ApplyResponse } from '../../../src/api/schemas.ts';
+import type { ChangePreview } from '../../../src/changes/core/schema.ts';
+import { type ApplyOptions, applyAll } from '../../../src/cli/manifest/apply-all.ts';
 import type { LocalFiles } from '../../../src/cli/manifest/manifest-source.ts';
 import { parseManifests } from '../../../src/cli/manifest/parse-manifests.ts';
 import { formatDetail } from '../../../src/cli/texts/error-details.ts';
@@ -11,16 +12,6 @@ import { refused } from '../../../src/core/base/result.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
 import { encodeResource } from '../../../src/core/kinds/registry.ts';
 import { CodedError, type ErrorDetail } from '../../../src/core/model/errors.ts';
-import type { VolumeView } from '../../../src/core/model/views/views.ts';
-import {
-  type DataRisk,
-  findDataRisks,
-  findKeptVolumeRisks,
-  membersOfService,
-  type NamedMembers,
-  namesOfUsed,
-} from '../../../src/services/applications/cli/data-risks.ts';
-import type { ApplicationView } from '../../../src/services/applications/core/view-schema.ts';
 import { request } from '../api/client.ts';
 import { RequestError } from '../api/error.ts';
 
@@ -82,40 +73,14 @@ async function parse({ name, text }: ManifestText, namespace: string) {
   }
 }
 
-/** Throws a `RequestError`. */
-export function applyResources(resources: readonly Resource[], isDryRun: boolean) {
-  const apply = async (batch: readonly Resource[]) => {
-    const body = { resources: batch.map(encodeResource) };
-    return (await request<{ items: ApplyResult[] }>(`/v1/apply?dryRun=${isDryRun}`, { body }))
-      .items;
-  };
-  return applyAll({ apply }, resources, isDryRun);
-}
-
-/** The risks that `tendril apply` would ask about, from the results of a dry run. */
-export async function readDataRisks(results: readonly ApplyResult[]): Promise<DataRisk[]> {
-  const changes = results.filter(({ effect, kind }) =>
-    kind === 'Application' ? effect !== 'unchanged' : kind === 'Service' && effect === 'changed',
-  );
-  if (changes.length === 0) return [];
-  const { items } = await request<{ items: VolumeView[] }>('/v1/volumes').catch(
-    (error: unknown) => {
-      if (error instanceof RequestError && error.code === 'forbidden') return { items: [] };
-      throw error;
-    },
-  );
-  const used = namesOfUsed(items);
-  return changes.flatMap(({ after, before, kind, name }) => {
-    if (!after) return [];
-    const membersOf = ({ spec }: typeof after): NamedMembers => {
-      if (kind === 'Service') return membersOfService(name, spec);
-      const { resources, source } = spec as ApplicationView['spec']; // the kind is Application
-      return { name, resources, isPerSiteProject: source !== undefined };
-    };
-    return before
-      ? findDataRisks(membersOf(before), membersOf(after), used, { includesHostPaths: true })
-      : findKeptVolumeRisks(membersOf(after), used);
-  });
+/** Without a `preview` to confirm, this is a dry run. Throws a `RequestError`. */
+export function applyResources(resources: readonly Resource[], preview?: ChangePreview) {
+  const applyFile = (batch: readonly Resource[], { basis }: ApplyOptions) =>
+    request<ApplyResponse>(`/v1/apply?${preview ? `basis=${basis}` : 'dryRun=true'}`, {
+      body: { resources: batch.map(encodeResource) },
+      accepted: preview?.harms ?? [],
+    });
+  return applyAll({ applyFile }, resources, { dryRun: !preview, basis: preview?.basis });
 }
 
 function tooLarge(): CodedError {

@@ -2,6 +2,7 @@
  * Calls the API of the orchestrator that the page shows. Paths are those of the OpenAPI document,
  * such as `/v1/services`. A cluster is reached through its parents.
  */
+import { ACCEPT_HEADER } from '../../../src/changes/core/change.ts';
 import { findClusterRoute } from '../../../src/core/access/cluster-route.ts';
 import { observeServerTime } from '../state/clock.ts';
 import { clusterPath } from '../state/router.ts';
@@ -14,6 +15,8 @@ interface RequestOptions {
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
+  /** The harms that the user has seen and accepted. The page asks about any others. */
+  readonly accepted?: readonly { readonly field: string }[];
   /** The path of the cluster to call. Defaults to the cluster that the page shows. */
   readonly clusters?: readonly string[];
 }
@@ -57,7 +60,7 @@ export function openWebSocket(path: string, clusters = clusterPath.peek()): WebS
 }
 
 async function send(path: string, options: RequestOptions): Promise<Response> {
-  const { body, signal = null, clusters = clusterPath.peek() } = options;
+  const { accepted = [], body, signal = null, clusters = clusterPath.peek() } = options;
   const { method = body === undefined ? 'GET' : 'POST' } = options;
   const sent = credential.peek();
   const response = await fetch(addressOf(path, clusters), {
@@ -67,6 +70,7 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
     headers: {
       authorization: `Bearer ${sent}`,
       ...(body !== undefined && { 'content-type': 'application/json' }),
+      ...(accepted[0] && { [ACCEPT_HEADER]: accepted.map(({ field }) => field).join() }),
     },
     body: body === undefined ? null : JSON.stringify(body),
   }).catch((error: unknown) => Promise.reject(toRequestError(error)));
@@ -75,6 +79,9 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
     return response;
   }
   const error = await readError(response);
+  const facts = error.details.map(({ message }) => message);
+  if (error.code === 'needs_consent' && confirm([...facts, 'Continue?'].join('\n')))
+    return send(path, { ...options, accepted: [...accepted, ...error.details] });
   if (response.status !== 401 || sent !== credential.peek()) throw error;
   if (path === STATUS_PATH && clusters.length === 0) signOut(error);
   // Confirm the refusal with the orchestrator that serves the page. The response may have come from

@@ -31,7 +31,6 @@ export const cleanupKind: ResourceKind<CleanupSpec, CleanupView> = {
     return record ? cleanupView(record) : null;
   },
   preview: ({ spec }) => writtenSpec(spec),
-  impact: () => [],
 };
 
 function cleanupView({

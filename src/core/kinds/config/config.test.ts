@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { findEffects } from '../../../changes/core/effects.ts';
 import { must } from '../../base/assert.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import { apply } from '../../orchestrator/state/apply.ts';
 import { TestOrchestrator, web } from '../../orchestrator/testing/site.ts';
-import { configKind } from './kind.ts';
 
 function config(data: Record<string, string>): ClientRequest {
   return { type: 'applyResource', kind: 'Config', name: 'settings', labels: {}, spec: { data } };
@@ -24,6 +24,19 @@ function running(use: Record<string, unknown> = {}): TestOrchestrator {
 }
 
 const specOn = (site: TestOrchestrator, id: string) => site.told.get('n1')?.get(id)?.spec;
+
+/** What a preview says about the instances of `web` if the config gets this data. */
+function actionsOf(site: ReturnType<typeof running>, data: Record<string, string>) {
+  const { state } = site.core.fork(0, {})();
+  apply(state, { atMs: 0, command: { type: 'request', request: config(data) } });
+  const present = must(site.core.state.services.get('web'), 'web');
+  const current = site.core.state
+    .instancesOf('web')
+    .filter((one) => one.generation === present.generation);
+  return findEffects(site.core.state, must(state.services.get('web'), 'web'), null)
+    .filter(({ instance }) => current.some(({ id }) => id === instance))
+    .map(({ action }) => action);
+}
 
 describe('a config', () => {
   test('reaches a service as environment variables, where the own ones win', () => {
@@ -63,38 +76,24 @@ describe('a config', () => {
   );
 
   test.each([
-    [[{}], 'replaced'],
-    [[{ folder: 'conf' }], 'replaced'],
-    [[{ folder: 'conf', onChange: 'signal' }], 'signalled'],
-    [[{ folder: 'conf', onChange: 'none' }], 'rewritten'],
-    [[{ folder: 'conf', onChange: 'none' }, {}], 'replaced'],
-  ])(
-    'says before a change what it does to instances: used as %j, they are %s',
-    (uses, instances) => {
-      const site = running();
-      const configs = uses.map((use) => ({ name: 'settings', ...use }));
-      site.request(web({ replicas: 1, configs }));
-      const impactOf = (data: Record<string, string>) =>
-        configKind.impact(
-          { name: 'settings', labels: {}, spec: { data } },
-          site.core.viewContext(0),
-        );
-      expect(impactOf({ LEVEL: 'debug', OWN: '2', 'app.conf': 'a' })).toEqual([
-        { service: 'web', instances },
-      ]);
-      expect(impactOf({ LEVEL: 'info', OWN: '2', 'app.conf': 'a' })).toEqual([]);
-    },
-  );
+    [[{}], 'restart'],
+    [[{ folder: 'conf' }], 'restart'],
+    [[{ folder: 'conf', onChange: 'signal' }], 'signal'],
+    [[{ folder: 'conf', onChange: 'none' }], 'rewrite'],
+    [[{ folder: 'conf', onChange: 'none' }, {}], 'restart'],
+  ])('says before a change what it does to instances: used as %j, %s', (uses, action) => {
+    const site = running();
+    const configs = uses.map((use) => ({ name: 'settings', ...use }));
+    site.request(web({ replicas: 1, configs }));
+    expect(actionsOf(site, { LEVEL: 'debug', OWN: '2', 'app.conf': 'a' })).toEqual([action]);
+    expect(actionsOf(site, { LEVEL: 'info', OWN: '2', 'app.conf': 'a' })).toEqual(['stay']);
+  });
 
   test('that is also used as variables replaces nothing if only a file changes', () => {
     const site = running();
     const files = { name: 'settings', folder: 'conf', onChange: 'none' };
     site.request(web({ replicas: 1, configs: [{ name: 'settings' }, files] }));
-    const spec = { data: { LEVEL: 'info', OWN: '2', 'app.conf': 'b' } };
-    const change = { name: 'settings', labels: {}, spec };
-    expect(configKind.impact(change, site.core.viewContext(0))).toEqual([
-      { service: 'web', instances: 'rewritten' },
-    ]);
+    expect(actionsOf(site, { LEVEL: 'info', OWN: '2', 'app.conf': 'b' })).toEqual(['rewrite']);
   });
 
   test('changes nothing when it is applied again, and nothing for a service that is', () => {

@@ -1,7 +1,6 @@
 import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { ViewContext } from '../../orchestrator/views/views.ts';
-import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { configColumns } from './columns.ts';
 import { listUsers } from './rules.ts';
@@ -33,7 +32,6 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
     const record = context.state.resource('Config', name);
     return record ? configView(record, context) : null;
   },
-  impact: (declaration, { state }) => impactOnUsers(state, 'Config', declaration),
 };
 
 function configView(record: ResourceRecord, context: ViewContext): ConfigView {

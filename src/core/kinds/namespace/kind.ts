@@ -42,7 +42,6 @@ export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
     const record = findNamespace(state, name);
     return record ? namespaceView(record, state) : null;
   },
-  impact: () => [],
   warning: ({ name, spec }, { state }) => explainExcess(state, name, spec.quota),
 };
 

@@ -30,7 +30,6 @@ export const roleBindingKind: ResourceKind<RoleBindingSpec, RoleBindingView> = {
     const record = state.resource(KIND, name);
     return record ? roleBindingView(record) : null;
   },
-  impact: () => [],
 };
 
 function roleBindingView(record: ResourceRecord): RoleBindingView {

@@ -28,7 +28,6 @@ export const roleKind: ResourceKind<RoleSpec, RoleView> = {
     );
   },
   view: roleView,
-  impact: () => [],
 };
 
 function roleView(name: string, { state }: ViewContext): RoleView | null {

@@ -1,5 +1,5 @@
 import { secretNamed } from '../../../services/reconcile/core/contents.ts';
-import { impactOfSource, warnOfSource } from '../../../services/values/core/value-changes.ts';
+import { warnOfSource } from '../../../services/values/core/value-changes.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
@@ -56,8 +56,6 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
     ]);
     return { ...scopeOfSecret(spec), data: Object.fromEntries(data) };
   },
-  impact: (record, { state }) =>
-    impactOfSource(state, { kind: 'Secret', name: record.name, record }),
   warning: (record, { state }) =>
     warnOfSource(state, { kind: 'Secret', name: record.name, record }),
 };

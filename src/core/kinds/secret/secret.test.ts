@@ -167,9 +167,6 @@ describe('the view of a secret', () => {
     expect(secretKind.preview?.(change, context(site))).toEqual({
       data: { PASSWORD: 'a new value', 'key.pem': null, MORE: 'a new value' },
     });
-    expect(secretKind.impact(change, context(site))).toEqual([
-      { service: 'web', instances: 'replaced' },
-    ]);
   });
 });
 

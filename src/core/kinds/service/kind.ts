@@ -7,15 +7,14 @@ import { compareRestoredContents } from '../../../releases/core/lone-services.ts
 import { previewContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
-import { resourcesAfter } from '../../../services/values/core/resolver.ts';
 import { warnOfLackingSites } from '../../../services/values/core/skipped-sites.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { sinceOfSpec } from '../../model/protocol-version.ts';
 import { competesForAddresses } from '../../model/spec/container-networks.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
+import { changeOf } from '../../model/spec/spec-change.ts';
 import { type ServiceView, serviceViewSchema } from '../../model/views/views.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
-import { impactOnService } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { serviceColumns } from './columns.ts';
 
@@ -40,24 +39,16 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
     const service = context.state.services.get(name);
     return service ? serviceView(service, context) : null;
   },
-  impact({ name, spec }, { state }) {
+  compareRestored({ name, spec }, { state }) {
     const service = findOwnService(state, name);
-    return service ? impactOnService(service, previewContents(state, spec, namespaceOf(name))) : [];
+    return service && compareRestoredContents(state, service, spec);
   },
-  compareRestored({ name, spec }, { state }, earlier) {
+  warning({ name, spec }, { state }) {
     const service = findOwnService(state, name);
-    const changes = earlier.map((record) => ({ kind: record.kind, name: record.name, record }));
-    return (
-      service && compareRestoredContents(state, service, spec, resourcesAfter(state, ...changes))
-    );
-  },
-  warning(declaration, context) {
-    const isUpdate = serviceKind
-      .impact(declaration, context)
-      .some(({ instances }) => instances === 'replaced');
-    const { name, spec } = declaration;
-    const { state } = context;
-    const skipped = warnOfLackingSites(state, previewContents(state, spec, namespaceOf(name)));
+    const next = previewContents(state, spec, namespaceOf(name));
+    const present = service?.specs.get(service.generation);
+    const isUpdate = present && changeOf(present, next) === 'instances';
+    const skipped = warnOfLackingSites(state, next);
     const gap =
       isUpdate && hasUpdateGap(spec, state)
         ? 'requests fail briefly: each old instance stops before its replacement starts'

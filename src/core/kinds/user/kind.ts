@@ -27,7 +27,6 @@ export const userKind: ResourceKind<UserSpec, UserView> = {
     const record = context.state.resource(KIND, name);
     return record ? userView(record, context) : null;
   },
-  impact: () => [],
 };
 
 function userView(

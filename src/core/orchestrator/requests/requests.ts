@@ -14,12 +14,25 @@ import { AUDIT_REQUESTS } from '../audit/requests.ts';
 import { refuseOtherNamespace } from '../children/dedication.ts';
 import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import type { RequestDefinition, RequestDefinitions } from './definition.ts';
+import { notAudited, type RequestDefinition, type RequestDefinitions } from './definition.ts';
 import { MEMBERSHIP_REQUESTS } from './membership.ts';
 import { refuseRequest } from './request-handler.ts';
 import { RESOURCE_REQUESTS } from './resources.ts';
 
 const DEFINITIONS: RequestDefinitions<ClientRequest> = {
+  // Each part is checked, audited and applied as a request of its own (apply-change.ts).
+  applyChange: {
+    since: ({ parts }) => Math.max(1, ...parts.map(sinceOfRequest)),
+    needs: ({ parts }) => parts.flatMap((part) => definitionOf(part).needs(part)),
+    withSpecs: (change, convert) => ({
+      ...change,
+      parts: change.parts.map((part) => definitionOf(part).withSpecs?.(part, convert) ?? part),
+    }),
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: () => refuseRequest('invalid_request', 'a change cannot be part of another one'),
+  },
   ...APPLICATION_REQUESTS,
   ...AUDIT_REQUESTS,
   ...MEMBERSHIP_REQUESTS,

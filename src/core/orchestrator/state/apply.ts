@@ -4,6 +4,7 @@
  * holds is skipped.
  */
 
+import { applyChange } from '../../../changes/core/apply-change.ts';
 import { recordVolumes } from '../../../data/core/reports.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { followPlaces } from '../../../releases/core/places.ts';
@@ -18,10 +19,10 @@ import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
 import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
 import { applySiteVerdict } from '../../../services/waves/core/site-verdicts.ts';
-import { assert } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { refused } from '../../base/result.ts';
+import { ok, refused } from '../../base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import { refuseBeyondRights } from '../access/sender-rights.ts';
 import { recordExpiries } from '../access/token-expiry.ts';
@@ -158,6 +159,17 @@ function answerRequest(
   changes: Changes,
 ): RequestResult {
   const { audit, request, rights } = command;
+  if (request.type === 'applyChange')
+    return applyChange(state, request, (to, part) => {
+      const own = { ...command, request: part, idempotencyKey: undefined };
+      const applied = apply(to, { command: own, atMs });
+      const answer = must(applied.answer, 'an answer');
+      if (to !== state) return answer;
+      changes.nested.push(applied);
+      if (answer.ok && answer.value.effect !== 'unchanged')
+        noteRequest(state, part, command.idempotencyKey);
+      return answer;
+    });
   noteDate(state, atMs);
   const run = () => {
     const refusal = rights && refuseBeyondRights(state, rights, request);
@@ -217,7 +229,7 @@ function answerOnce(
   const before = state.remembered.get(key);
   if (before) return before;
   const answer = run();
-  state.remembered.set(key, answer.ok ? answer : refused(shortenRefusal(answer.error)));
+  state.remembered.set(key, shorten(answer));
   if (state.remembered.size > limits.rememberedRequests) {
     for (const oldest of state.remembered.keys()) {
       state.remembered.delete(oldest);
@@ -225,6 +237,12 @@ function answerOnce(
     }
   }
   return answer;
+}
+
+function shorten(answer: RequestResult): RequestResult {
+  if (!answer.ok) return refused(shortenRefusal(answer.error));
+  const { results } = answer.value;
+  return results ? ok({ ...answer.value, results: results.map(shorten) }) : answer;
 }
 
 /** A refusal can name thousands of resources, and thousands of refusals are remembered. */

@@ -45,6 +45,8 @@ export interface AppliedChanges {
   readonly restartingChild: string | null;
   readonly events: readonly NewEvent[];
   readonly hops: readonly TraceHop[];
+  /** For a change: what each of its parts has changed. */
+  readonly nested: readonly AppliedChanges[];
   readonly part: Changes['part'];
 }
 
@@ -67,6 +69,7 @@ export class Changes {
   restartingChild: string | null = null;
   readonly events: NewEvent[] = [];
   readonly hops: TraceHop[] = [];
+  readonly nested: AppliedChanges[] = [];
   /** The trace of the request, if it has one. */
   readonly trace: TraceContext | undefined;
   readonly #parts = new Map<new () => object, object>();

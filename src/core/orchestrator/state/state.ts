@@ -86,6 +86,7 @@ interface StoredState {
   createdAtMs: number;
   lastDatedMs?: number | undefined;
   nextNumber: number;
+  changeCount?: number;
   upstream: ParentVersion | null;
   parentUrls: readonly string[];
   partialEntry?: PartialEntry | undefined;
@@ -126,6 +127,8 @@ export class OrchestratorState {
   lastDatedMs: number | undefined;
   /** The number of the next instance. */
   nextNumber = 1;
+  /** How many changes have been applied, so that a trial can tell whether it is still valid. */
+  changeCount = 0;
   /** The version of the last desired state received from the parent. */
   upstream: ParentVersion | null = null;
   /**
@@ -453,6 +456,7 @@ export class OrchestratorState {
       createdAtMs: this.createdAtMs,
       lastDatedMs: this.lastDatedMs,
       nextNumber: this.nextNumber,
+      changeCount: this.changeCount,
       upstream: this.upstream,
       parentUrls: this.parentUrls,
       partialEntry: this.partialEntry,
@@ -502,6 +506,7 @@ export class OrchestratorState {
     this.createdAtMs = stored.createdAtMs;
     this.lastDatedMs = stored.lastDatedMs;
     this.nextNumber = stored.nextNumber;
+    this.changeCount = stored.changeCount ?? 0;
     this.upstream = stored.upstream;
     this.parentUrls = stored.parentUrls;
     this.partialEntry = stored.partialEntry;

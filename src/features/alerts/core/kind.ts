@@ -50,7 +50,6 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
     const written = writtenAlert(spec);
     return isNew ? { ...written, webhook: `${written.webhook} (a new address)` } : written;
   },
-  impact: () => [],
   warning({ name, spec: { metric } }, { state }) {
     const hasSites = [...state.children.values()].some(({ record }) => record.kind === 'cluster');
     if (!hasSites || metric === 'silent' || metric === 'health') return null;

@@ -31,7 +31,8 @@ export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
     return {
       service,
       api: createArtifactApi({ blobs: service, clock, objects, pace: pacer.pace.bind(pacer) }),
-      prepareRequest: (request) => storeContents(service, request),
+      prepareRequest: async (request, context) =>
+        context?.isDryRun ? ok(request) : storeContents(service, request),
       prepareVoter: (replica) => copyAllBlobs(components, replica),
       start: () => service.start(),
       stop: () => service.stop(),

@@ -33,7 +33,6 @@ export const issuerKind: ResourceKind<IssuerSpec, IssuerView> = {
     const record = state.resource(ISSUER, name);
     return record ? issuerView(record) : null;
   },
-  impact: () => [],
 };
 
 function issuerView({ createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord): IssuerView {

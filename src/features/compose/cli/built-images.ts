@@ -38,12 +38,19 @@ export async function addImages(
     const deployed = findDeployed(members, build);
     if (flags.build === false && !deployed)
       throw refusal(build, 'has never been built, and names no image');
-    if (flags.dryRun && flags.build !== false) {
-      const message = 'is not built now, so apply may also change the image';
+    const isUnknown = flags.dryRun && flags.build !== false && !(await LocalEngine.find(shell));
+    if (isUnknown) {
+      const message = 'counts as changed, because there is no Docker or Podman to build it';
       shell.stderr.write(`note: ${printable(formatDetail({ ...build.place, message }))}\n`);
     }
-    const isSkipped = flags.dryRun || flags.build === false;
-    const built = isSkipped ? deployed : await buildImage(preparation, work, build, members);
+    const built = isUnknown
+      ? {
+          image: `${BUILT_IMAGE_PREFIX}${build.service}:unknown`,
+          architecture: deployed?.architecture ?? [],
+        }
+      : flags.build === false
+        ? deployed
+        : await buildImage(preparation, work, build, members);
     if (!built) continue;
     for (const [name, { image }] of members.services)
       if (image === build.image) members.images.set(name, built);
@@ -56,7 +63,7 @@ function findDeployed(members: ProjectMembers, { service }: ImageBuild): BuiltIm
   return { image: spec.image, architecture: spec.placement.architecture };
 }
 
-/** Pushes the image, unless it equals the deployed one. */
+/** Pushes the image, unless it equals the deployed one. A dry run only needs its name. */
 async function buildImage(
   preparation: Preparation,
   { folder, siteLabels, unbuildable }: ComposeWork,
@@ -94,6 +101,7 @@ async function buildImage(
   // The name follows from the contents, so an unchanged build restarts nothing.
   const image = `${repository}:${facts.digest.slice(0, 16)}`;
   const { imageDigest: digest } = members.deployedServices.get(build.service) ?? {};
+  if (preparation.flags.dryRun) return { image, architecture: [architecture] };
   const isStored =
     digest &&
     image === deployed?.image &&

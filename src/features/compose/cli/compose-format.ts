@@ -93,7 +93,6 @@ export const composeFormat: ProjectFormat = {
       resource: toResource(application),
       members,
       localWork,
-      inactiveServices: application.inactiveServices,
       survey: application.source && application.manifests.map(({ resource }) => resource),
       line: 1,
       place: shown(start),
@@ -113,9 +112,9 @@ async function readNamedEnvFiles(
 }
 
 /** The application without its members, which `insertMembers` adds. */
-function toResource({ isSpread, name, source }: PackedProject): Resource {
+function toResource({ intent, isSpread, name, source }: PackedProject): Resource {
   const metadata = { name, labels: {} };
-  const spec = { spread: isSpread, ...(source && { source }) };
+  const spec = { spread: isSpread, ...intent, ...(source && { source }) };
   return { apiVersion: API_VERSION, kind: 'Application', metadata, spec };
 }
 

@@ -3,6 +3,7 @@
  * follows the Compose Specification, and Docker Compose where the specification is silent. The
  * result depends only on the input, so the command line and an orchestrator get the same one.
  */
+import type { Intent } from '../../../changes/core/intent.ts';
 import { toName } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -15,15 +16,9 @@ import { formatPath, validate } from '../../../core/model/validation.ts';
 import { convertImage, type ImageBuild } from './builds.ts';
 import { convertContainer } from './container.ts';
 import { convertContents } from './contents.ts';
-import {
-  ApplicationDraft,
-  ManifestDraft,
-  type ProjectUpload,
-  toMemberName,
-  type VolumeSeed,
-} from './draft.ts';
+import { ApplicationDraft, ManifestDraft, type ProjectUpload, type VolumeSeed } from './draft.ts';
 import { convertEnvironment, convertLabels } from './environment.ts';
-import { type ApplicationTarget, applyExtension, readTarget } from './extension.ts';
+import { type ApplicationTarget, applyExtension, readIntent, readTarget } from './extension.ts';
 import {
   type ComposeField,
   type ComposeFinding,
@@ -91,7 +86,7 @@ export interface ComposeApplication extends ApplicationTarget {
   readonly isSpread: boolean;
   readonly manifests: readonly ComposeManifest[];
   /** The names of the services whose profiles are not active. */
-  readonly inactiveServices: readonly string[];
+  readonly intent: Intent;
   readonly uploads: readonly ProjectUpload[];
   readonly builds: readonly ImageBuild[];
   readonly seeds: readonly VolumeSeed[];
@@ -177,12 +172,7 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
     fileSettings,
     isSpread: application.isSpread,
     manifests: drafts.flatMap(toManifest),
-    inactiveServices: root
-      .at('services')
-      .entries()
-      .flatMap(([key]) =>
-        application.services.has(key) ? [] : toMemberName(`${application.name}-${key}`),
-      ),
+    intent: readIntent(application),
     uploads: [...application.uploads.values()],
     seeds: [...application.seeds.values()],
     builds,

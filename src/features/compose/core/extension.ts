@@ -2,8 +2,11 @@
  * `x-tendril`, which Docker Compose ignores. At the top of a file it says where the application
  * runs. In a service it sets fields of the Tendril spec, after all other fields are converted.
  */
+
+import type { Intent } from '../../../changes/core/intent.ts';
+import { toName } from '../../../core/base/ids.ts';
 import { nearest } from '../../../core/base/nearest.ts';
-import { type ApplicationDraft, isSpecObject, type ManifestDraft } from './draft.ts';
+import { type ApplicationDraft, isSpecObject, type ManifestDraft, toMemberName } from './draft.ts';
 import type { ComposeField } from './field.ts';
 
 /** Where an application runs. */
@@ -16,7 +19,17 @@ export interface ApplicationTarget {
   readonly secret: string | undefined;
 }
 
-const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults', 'backup', 'rollout'];
+const TOP_FIELDS = [
+  'perSite',
+  'labels',
+  'secret',
+  'spread',
+  'defaults',
+  'backup',
+  'rollout',
+  'accept',
+  'renamedVolumes',
+];
 
 /** Reads the top-level extension. `flags` come from the command line, and take precedence. */
 export function readTarget(
@@ -36,6 +49,23 @@ export function readTarget(
   if (secret !== undefined && !isPerSite)
     extension.at('secret').refuse('needs --per-site; without it, use secrets with external: true');
   return { isPerSite, labels: { ...extension.at('labels').texts(), ...flags.labels }, secret };
+}
+
+export function readIntent({ name, root, services }: ApplicationDraft): Intent {
+  const accept = root.at('x-tendril').at('accept').words();
+  const toVolume = (written: string) => written.split('/').map(toName).join('/');
+  const renames = Object.entries(root.at('x-tendril').at('renamedVolumes').texts() ?? {});
+  const inactive = root
+    .at('services')
+    .entries()
+    .flatMap(([key]) => (services.has(key) ? [] : toMemberName(`${name}-${key}`)));
+  return {
+    ...(accept && { accept: [...accept] }),
+    ...(renames.length > 0 && {
+      renamedVolumes: Object.fromEntries(renames.map((names) => names.map(toVolume))),
+    }),
+    ...(inactive.length > 0 && { inactive }),
+  };
 }
 
 export function applyExtension(

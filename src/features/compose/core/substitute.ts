@@ -44,6 +44,10 @@ function expand(field: ComposeField, written: string, noted: Set<string>): Compo
       TEMPLATE_FIELDS.includes(extended) ? refusingDollars(lookUp) : lookUp,
       isLocal ? undefined : document.findings.standIn,
     );
+    if (unset[0] !== undefined && (isPathField(path) || isImageField(path)))
+      throw new InterpolationError(
+        `needs the variable ${unset[0]}: it is not set; to leave it empty, write \${${unset[0]}:-}`,
+      );
     for (const name of unset) {
       if (!noted.has(name)) field.note(`the variable ${name} is not set, so its value is empty`);
       noted.add(name);
@@ -76,6 +80,10 @@ function refusingDollars(lookUp: VariableLookUp): VariableLookUp {
 
 function isPathField([section, , name]: FieldOrigin['path']): boolean {
   return section === 'services' ? name === 'volumes' || name === 'env_file' : name === 'file';
+}
+
+function isImageField([section, , name]: FieldOrigin['path']): boolean {
+  return section === 'services' && name === 'image';
 }
 
 /** In the list form, the name before `=` must be free of variables, because it is not sealed. */

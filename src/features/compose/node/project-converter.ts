@@ -92,6 +92,19 @@ export class ProjectConverter {
     return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
   }
 
+  /** A project that cannot be converted now is left to the next check. */
+  async convertAll(state: OrchestratorState): Promise<ClientRequest[]> {
+    const requests: ClientRequest[] = [];
+    for (const { name } of listProjects(state).filter((one) => !this.#backOffs.has(one.name))) {
+      const request = await this.convertStale(state, name).catch((error: unknown) => {
+        if (error instanceof CodedError) return null;
+        throw error;
+      });
+      if (request) requests.push(request);
+    }
+    return requests;
+  }
+
   async catchUp(): Promise<void> {
     const { clock, driver } = this.#components;
     if (this.#isStopped || listProjects(driver.core.state).length === 0) return;

@@ -22,6 +22,7 @@ export const composeOnReplica: ReplicaFeature<ComposeHooks> = {
     return {
       api: createComposeApi(converter),
       converter,
+      findConversions: (state) => converter.convertAll(state),
       start() {
         events.on('stateChanged', () => converter.checkSoon());
         events.on('groupChanged', () => converter.checkSoon());

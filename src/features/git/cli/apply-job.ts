@@ -92,7 +92,6 @@ async function applyJob(context: HookContext, job: ApplyJob): Promise<string> {
   const digest = createHmac('sha256', job.digestKey).update(resources).digest('base64');
   if (digest === job.knownDigest) return digest;
   const flags = {
-    projectName,
     build: false,
     seed: compose?.seed !== false && 'always',
     output: 'name',

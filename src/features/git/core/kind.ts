@@ -31,5 +31,4 @@ export const gitSourceKind: ResourceKind<GitSourceSpec, GitSourceView> = {
   deleteRequest: (name) => ({ type: 'deleteResource', kind: GIT_SOURCE_KIND, name }),
   ...viewsFromRules<GitSourceView>(GIT_SOURCE_KIND),
   writtenSpec: (spec) => ({ ...spec, interval: formatDuration(spec.interval) }),
-  impact: () => [],
 };

@@ -5,6 +5,7 @@
  *  - images/pinned-by-orchestrator: Every `imageDigest` that a request stores was resolved by this
  *    orchestrator in the request's namespace, and has the signatures that the namespace requires.
  */
+
 import { refusalError } from '../../../api/errors.ts';
 import {
   beyondAllowance,
@@ -26,7 +27,9 @@ import {
   withPatch,
 } from '../../../core/model/spec/site-table-schema.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { PreparationContext } from '../../../drivers/orchestrator/request-checker.ts';
 import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
 import { withoutPatches } from '../../../services/values/core/site-patches.ts';
 import {
@@ -86,17 +89,20 @@ export class ImagePinner {
   }
 
   /** Resolves to the request to propose. A dry run makes the same checks, but records nothing. */
-  async prepare(request: ClientRequest, isDryRun = false): Promise<ClientRequest> {
-    if (request.type === 'storeSitePatches') return this.#preparePatches(request, isDryRun);
-    if (request.type === 'submitRuns') return this.#prepareRuns(request);
+  async prepare(request: ClientRequest, context: PreparationContext): Promise<ClientRequest> {
+    if (request.type === 'storeSitePatches') return this.#preparePatches(request, context);
+    if (request.type === 'submitRuns') return this.#prepareRuns(request, context);
     if (request.type === 'applyService' || request.type === 'applyResource') {
       const program = programOfMember(request);
-      if (program) await this.#admit(namespaceOf(request.name), program, isDryRun);
+      if (program) await this.#admit(namespaceOf(request.name), program, context);
     }
     return request;
   }
 
-  async #prepareRuns(request: Extract<ClientRequest, { type: 'submitRuns' }>) {
+  async #prepareRuns(
+    request: Extract<ClientRequest, { type: 'submitRuns' }>,
+    context: PreparationContext,
+  ) {
     const works = [...request.works];
     /** The index of each pinned work. Runs of different namespaces cannot share one. */
     const indexes = new Map<string, number>();
@@ -109,7 +115,7 @@ export class ImagePinner {
         const program = await pinWith(this.#createFinder(namespace), (digestOf) =>
           pinSpec(work.program, digestOf),
         );
-        await this.#admit(namespace, program);
+        await this.#admit(namespace, program, context);
         const index = works[at] === work ? at : works.length;
         works[index] = { ...work, program };
         indexes.set(key, index);
@@ -120,7 +126,10 @@ export class ImagePinner {
   }
 
   /** A wrong image in one site's values skips that site, instead of blocking the others. */
-  async #preparePatches(request: StoreSitePatches, isDryRun: boolean): Promise<StoreSitePatches> {
+  async #preparePatches(
+    request: StoreSitePatches,
+    context: PreparationContext,
+  ): Promise<StoreSitePatches> {
     const namespace = namespaceOf(request.name);
     const find = this.#createFinder(namespace);
     // Changing a value is not a release, so a tag keeps the digest that the version has for it.
@@ -133,7 +142,7 @@ export class ImagePinner {
       try {
         const patch = await pinWith(findIn(base), (digestOf) => pinPatch(base, text, digestOf));
         if (readPatch(patch).fields)
-          await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)), isDryRun);
+          await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)), context);
         return patch;
       } catch (error) {
         if (!(error instanceof CodedError) || !LASTING_ERRORS.includes(error.code)) throw error;
@@ -144,7 +153,7 @@ export class ImagePinner {
     };
     const patches: Record<string, SitePatches> = {};
     for (const [service, list] of Object.entries(request.patches)) {
-      const base = this.#components.driver.core.state.services.get(service)?.declared;
+      const base = context.state.services.get(service)?.declared;
       if (!base) throw new CodedError('conflict', `service ${service} has changed`);
       patches[service] = await Promise.all(
         list.map(async ({ patch, paths }) => ({ patch: await pin(base, patch), paths })),
@@ -177,31 +186,44 @@ export class ImagePinner {
   }
 
   /** Checks the pinned images of a program, and records the new ones. */
-  async #admit(namespace: string, program: ServiceSpec, isDryRun = false): Promise<void> {
+  async #admit(
+    namespace: string,
+    program: ServiceSpec,
+    context: PreparationContext,
+  ): Promise<void> {
     const containers = containersOf(program);
     // The sites of a per-site project have many specs, but few images.
     const keyOfUse = ({ image, imageDigest, imageLogin }: ContainerProgram) =>
       JSON.stringify([image, imageDigest, imageLogin]);
     for (const users of Map.groupBy(containers, keyOfUse).values())
-      await this.#admitImage(namespace, users, isDryRun);
+      await this.#admitImage(namespace, users, context);
   }
 
   /** All of `users` name the same image, with the same login. */
-  async #admitImage(namespace: string, users: readonly ContainerProgram[], isDryRun: boolean) {
+  async #admitImage(
+    namespace: string,
+    users: readonly ContainerProgram[],
+    { isDryRun, state }: PreparationContext,
+  ) {
     const { driver, resolver } = this.#components;
     const spec = must(users[0], 'a user of the image');
-    if (spec.imageDigest === undefined) return this.#requireNoKeys(namespace, spec);
+    if (spec.imageDigest === undefined) return this.#requireNoKeys(state, namespace, spec);
     const id = { namespace, digest: spec.imageDigest };
     const stored = driver.core.state.part(ImageTable).get(id);
     const known = this.find(id, spec.image);
     if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
     // The same file may have added a key to the namespace since the image was resolved.
-    const image = await resolver.complete(known, {
-      namespace,
-      image: spec.image,
-      imageLogin: spec.imageLogin,
-    });
-    for (const user of users) this.#checkPusher(image, user);
+    const image = await resolver.complete(
+      known,
+      {
+        namespace,
+        image: spec.image,
+        imageLogin: spec.imageLogin,
+        resources: state,
+      },
+      state,
+    );
+    for (const user of users) this.#checkPusher(state, image, user);
     if (isDryRun) return;
     if (this.#needsRecord(image, known !== stored)) {
       const outcome = await driver.submit({ type: 'tagImage', image });
@@ -219,8 +241,8 @@ export class ImagePinner {
     return !image.pushedWith && !findImageUsers(state).has(formatImageId(image));
   }
 
-  #requireNoKeys(namespace: string, { image }: ContainerProgram): void {
-    const index = accessIndexOf(this.#components.driver.core.state);
+  #requireNoKeys(state: OrchestratorState, namespace: string, { image }: ContainerProgram): void {
+    const index = accessIndexOf(state);
     if (
       index
         .requirementsOf({ namespace, level: 0 })
@@ -233,9 +255,13 @@ export class ImagePinner {
   }
 
   /** Otherwise a team could push its own `nginx`, and wait for a privileged service to use it. */
-  #checkPusher({ name, namespace, pushedWith }: ResolvedImage, spec: ContainerProgram): void {
+  #checkPusher(
+    state: OrchestratorState,
+    { name, namespace, pushedWith }: ResolvedImage,
+    spec: ContainerProgram,
+  ): void {
     if (!pushedWith) return;
-    const index = accessIndexOf(this.#components.driver.core.state);
+    const index = accessIndexOf(state);
     const lacking = beyondAllowance(
       hostAccessOf(spec),
       index.allowanceOf({ namespace, level: 0 }),

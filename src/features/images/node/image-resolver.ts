@@ -140,8 +140,8 @@ export class ImageResolver {
   }
 
   /** Throws `image_unsigned` if the namespace requires a signature that the image lacks. */
-  requireSignature(image: ResolvedImage): void {
-    if (this.#lackingKeys(image).length === 0) return;
+  requireSignature(image: ResolvedImage, state = this.#components.core.state): void {
+    if (this.#lackingKeys(image, state).length === 0) return;
     const problem = image.pushedWith
       ? 'was pushed, so it has no signature'
       : `has no signature by a key of namespace ${image.namespace}`;
@@ -160,9 +160,13 @@ export class ImageResolver {
   }
 
   /** Adds the query's name and login, and the signatures that the namespace requires. */
-  async complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
+  async complete(
+    known: ResolvedImage,
+    query: ImageQuery,
+    state = this.#components.core.state,
+  ): Promise<ResolvedImage> {
     const { digest, namespace, platforms, pushedWith } = known;
-    const keys = pushedWith ? [] : this.#lackingKeys(known);
+    const keys = pushedWith ? [] : this.#lackingKeys(known, state);
     const found =
       keys.length > 0
         ? await this.#lookUp(query, (client) => findSigningKeys(client, digest, keys))
@@ -171,7 +175,7 @@ export class ImageResolver {
     const name = normaliseImage(query.image);
     const login = query.imageLogin ?? this.recallLogin(known, name);
     const image = { namespace, digest, name, platforms, login, pushedWith, signedBy };
-    this.requireSignature(image);
+    this.requireSignature(image, state);
     return image;
   }
 
@@ -191,8 +195,11 @@ export class ImageResolver {
     return result.finally(() => queue.isIdle && this.#lookups.delete(query.namespace));
   }
 
-  #lackingKeys({ namespace, signedBy }: ResolvedImage): string[] {
-    return accessIndexOf(this.#components.core.state)
+  #lackingKeys(
+    { namespace, signedBy }: ResolvedImage,
+    state = this.#components.core.state,
+  ): string[] {
+    return accessIndexOf(state)
       .requirementsOf({ namespace, level: 0 })
       .map(({ require }) => require?.imageKeys ?? [])
       .filter((keys) => !keys.some((key) => signedBy.includes(sha256(key))))

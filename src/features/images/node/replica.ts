@@ -1,8 +1,8 @@
 /** Images on a replica. The service is loaded for the first container. */
 
-import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { ok, refused } from '../../../core/base/result.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
@@ -14,10 +14,7 @@ import { mayNameImage } from '../core/pin-specs.ts';
 import type { ImageService } from './image-service.ts';
 
 interface ImageHooks extends ReplicaHooks {
-  prepareRequest(
-    request: ClientRequest,
-    isDryRun?: boolean,
-  ): Promise<Result<ClientRequest, RequestRefusal>>;
+  readonly prepareRequest: NonNullable<ReplicaHooks['prepareRequest']>;
   readonly measure: ImageService['measure'];
 }
 
@@ -63,10 +60,10 @@ export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
       },
       api: createImageApi({ access: api.access, blobs, load }),
       measure: async (...query) => (await load()).measure(...query),
-      async prepareRequest(request, isDryRun) {
+      async prepareRequest(request, context = { state: core.state, isDryRun: false }) {
         try {
           return ok(
-            hasImages(request) ? await (await load()).pinner.prepare(request, isDryRun) : request,
+            hasImages(request) ? await (await load()).pinner.prepare(request, context) : request,
           );
         } catch (error) {
           if (!(error instanceof CodedError)) throw error;

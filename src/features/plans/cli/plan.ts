@@ -1,11 +1,12 @@
 /** `tendril plan` */
 
 import type { Command } from 'commander';
+import { showEffects } from '../../../changes/cli/show-preview.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import type { HookContext } from '../../../cli/feature.ts';
-import { refuse } from '../../../cli/manifest/apply-all.ts';
+import { applyAll, refuse } from '../../../cli/manifest/apply-all.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../../../cli/manifest/prepare-applications.ts';
 import {
@@ -28,7 +29,6 @@ import { blobReferenceSchema, diskBytesOf } from '../../../core/model/spec/artif
 import { originsOfContents } from '../../artifacts/cli/sources.ts';
 import { planResponseSchema } from '../api/schemas.ts';
 import { planLimits } from '../core/limits.ts';
-import type { PlannedFailure } from '../core/schema.ts';
 import { formatPlan, hasProblem } from './format-plan.ts';
 
 interface PlanFlags extends PreparationFlags, NowFlag {
@@ -64,23 +64,26 @@ export function register(program: Command, shell: Shell): void {
       shell.stderr.write(
         'Note: a plan fetches no GitSource. Plan a checkout of its files instead.\n',
       );
-    const refusals: PlannedFailure[] = [];
-    const onUnconfirmed = (name: string, reason: string) =>
-      refusals.push({ name, outcome: 'refused', reason });
-    const plan = await withClient(shell, called, (client) => {
+    const { plan, preview } = await withClient(shell, called, (client) => {
       const context = { client, shell, command: called };
-      return withPrepared(
-        context,
-        manifests,
-        { ...flags, dryRun: true, onUnconfirmed },
-        (prepared) => requestPlan(context, prepared, flags),
-      );
+      return withPrepared(context, manifests, { ...flags, dryRun: true }, async (prepared) => {
+        const resources = prepared.map(({ resource }) => resource);
+        const { preview } = await applyAll(client, resources, { dryRun: true });
+        return { preview, plan: await requestPlan(context, prepared, flags) };
+      });
     });
-    plan.failures.push(...refusals);
-    if (flags.output === 'json') shell.stdout.write(formatJson(plan));
+    for (const { field, message } of flags.yes ? [] : preview.harms)
+      plan.failures.push({
+        name: field,
+        outcome: 'refused',
+        reason: `${message} To continue, add --yes.`,
+      });
+    if (flags.output === 'json') shell.stdout.write(formatJson({ ...plan, preview }));
     refuse(plan.resources, manifests);
-    if (flags.output === 'text')
+    if (flags.output === 'text') {
+      showEffects(shell, preview);
       shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));
+    }
     const isBad = plan.sites.some((site) => hasProblem(site) || (flags.strict && site.unknown));
     if (isBad || plan.failures.length > 0) throw new Exit('failed');
   });

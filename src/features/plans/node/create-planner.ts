@@ -21,15 +21,8 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
   const { clock, core, features, group, identity, reserve } = components;
   const images = features.get(imagesOnReplica);
   const dial = (child: string) => dialChild(components, child);
-  // The other features prepare a request by storing something.
-  const hooks = [
-    ...features.all.map((one) => ({
-      refuseRequest: (request: ClientRequest) => one.refuseRequest?.(request) ?? null,
-    })),
-    { prepareRequest: (request: ClientRequest) => images.prepareRequest(request, true) },
-  ];
   const isReserveLow = () => reserve.isLow && group.otherVoters.length === 0;
-  const checks = { clock, hooks, cipher: () => identity.cipher, isReserveLow };
+  const checks = { clock, hooks: features.all, cipher: () => identity.cipher, isReserveLow };
   return new Planner({
     clock,
     core,
@@ -40,7 +33,7 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
       const children = () => [...copy.state.children.keys()].map((name) => childView(name, views));
       const checker = new RequestChecker({ ...checks, driver: { core: copy }, children }, null);
       const result = checker.precheck(request);
-      return result && !result.ok ? result : checker.prepare(request);
+      return result && !result.ok ? result : checker.prepare(request, true);
     },
     followUp: async (state, run) =>
       identity.cipher ? convertProjects(state, features.get(composeOnReplica), run) : [],

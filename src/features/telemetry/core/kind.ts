@@ -50,7 +50,6 @@ export const exporterKind: ResourceKind<ExporterSpec, ExporterView, StoredExport
     const isNew = present !== undefined && present.headers.digest !== spec.headers.digest;
     return writtenSpec(spec, isNew ? '(hidden, changed)' : HIDDEN_VALUE);
   },
-  impact: () => [],
 };
 
 function exporterView(record: ResourceRecord): ExporterView {

@@ -10,7 +10,6 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from '../../../cli/testing/cli-rig.ts';
 import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
 import { must } from '../../../core/base/assert.ts';
-import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { partsOf } from '../core/member-requests.ts';
 
 let rig: CliRig;
@@ -182,65 +181,6 @@ test('a declined seed is not asked for again', async () => {
 
 const database = (volume: string) => ({ image: 'postgres:16', volumes: [`${volume}:/data`] });
 
-test.each([
-  ['a volume', 'shop/data', { db: database('pgdata') }, 'shop'],
-  ['a service', 'shop-db/image-volumes', { pg: database('data') }, 'shop'],
-  ['the folder', 'shop/data', { db: database('data') }, 'store'],
-])('renaming %s needs an answer if %s has been used', async (_, name, services, folder) => {
-  await apply({ db: database('data') });
-  expect((await apply(services, '--dry-run', {}, folder)).stderr).toBe('');
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  const { length } = rig.backend.submitted;
-  expect((await apply(services, '', {}, folder)).stderr).toContain(`the data stays in ${name}`);
-  expect((await apply(services, '', { terminal: true, stdin: 'n\n' }, folder)).code).toBe(1);
-  expect(rig.backend.submitted).toHaveLength(length);
-  expect((await apply(services, '--yes', {}, folder)).code).toBe(0);
-});
-
-test.each([
-  ['data', '/data'],
-  ['/srv/db', '/svr/db'],
-  ['/srv/db', 'data'],
-])('replacing the source %s of a mount with %s needs an answer', async (before, after) => {
-  const declining = { terminal: true, stdin: 'n\n' };
-  await apply({ db: database(before) });
-  rig.backend.keptVolumes.push({
-    name: 'shop/data',
-    id: 'used',
-    child: 'n1',
-    instance: null,
-    createdAtMs: 0,
-  });
-  expect((await apply({ db: database(before) }, '', declining)).code).toBe(0);
-  expect(await apply({ db: database(after) }, '', declining)).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('shop-db would no longer have'),
-  });
-});
-
-test('a renamed application pairs the volumes of services with the same name', async () => {
-  const services = { db: database('data'), migrate: { image: 'postgres:16' } };
-  await apply(services);
-  for (const name of ['shop/data', 'shop-migrate/image-volumes'])
-    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  const { stderr } = await apply(services, '--dry-run', {}, 'till');
-  expect(stderr).toContain('till-migrate/image-volumes would start empty');
-  expect(stderr).not.toContain('till-db/');
-});
-
-test('a first volume needs an answer if the service has data in the VOLUME of its image', async () => {
-  await apply({ db: { image: 'postgres:16' } });
-  expect((await apply({ db: database('data') }, '--dry-run')).stderr).toBe('');
-  const name = 'shop-db/image-volumes';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect(await apply({ db: database('data') })).toMatchObject({
-    stdout: '',
-    stderr: expect.stringContaining(`any data at /data stays in ${name}`),
-  });
-  expect((await apply({ db: database('data') }, '--yes')).code).toBe(0);
-  expect(await apply({ db: database('data') })).toMatchObject({ code: 0, stderr: '' });
-});
-
 test('an image is not built for nodes with several architectures', async () => {
   for (const architecture of ['amd64', 'arm64']) {
     const summary = must(childView().summary, 'a summary');
@@ -256,67 +196,6 @@ test('an image is not built for nodes with several architectures', async () => {
 test('a build for all sites cannot read a variable that only sites have', async () => {
   const web = { build: { context: '.', args: { SHOP: '$SHOP' } } };
   expect((await apply({ web }, '--per-site')).stderr).toContain('one image is built for all sites');
-});
-
-test('a forgotten --profile removes no service without an answer', async () => {
-  const services = { db: { image: 'db:1' }, till: { image: 'till:1', profiles: ['shop'] } };
-  for (const flags of ['', '', '--profile shop'])
-    expect((await apply(services, flags)).code).toBe(0);
-  expect(await apply(services)).toMatchObject({
-    stdout: '',
-    stderr: expect.stringContaining('shop-till would be removed'),
-  });
-  expect((await apply(services, '--yes')).stdout).toContain('service/shop-till removed');
-  expect((await apply(services)).code).toBe(0);
-});
-
-test.each([[['data:/dta']], [[]]])(
-  'leaving the path of a used volume for %j needs an answer',
-  async (volumes) => {
-    await apply({ db: database('data') });
-    const name = 'shop/data';
-    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-    const change = (list: string[], flags = '') =>
-      apply({ db: { image: 'postgres:17', volumes: list } }, flags);
-    expect(await change(['data:/data/'])).toMatchObject({ code: 0, stderr: '' });
-    expect(await change(volumes)).toMatchObject({
-      stdout: '',
-      stderr: expect.stringContaining('no longer have the volume shop/data at /data'),
-    });
-    expect((await change(volumes, '--yes')).code).toBe(0);
-  },
-);
-
-test.each([
-  [true, { volumes: ['data:/pg', 'wal:/wal'] }],
-  [true, { volumes: ['data:/wal', 'wal:/pg/data'] }],
-  [true, { volumes: [mountPart('data', '/pg/data', 'main'), 'wal:/wal'] }],
-  [true, { volumes: ['data:/pg/data', 'wal:/wal', 'pgdata:/pg/data/base'] }],
-  [true, { volumes: ['data:/pg/data', 'wal:/wal'], tmpfs: ['/pg/data/base'] }],
-  [false, { volumes: ['data:/pg/data', 'wal:/wal', 'pgdata:/pg'] }],
-  [false, { volumes: ['data:/pg/data', 'wal:/wal', '/etc/pg.conf:/pg/data/pg.conf:ro'] }],
-  [false, { volumes: ['data:/pg/data', 'wal:/wal', mountPart('data', '/pg/data/base', 'base')] }],
-])('whether other files would appear at the path of used data is %s for %j', async (asks, next) => {
-  await apply({ db: { image: 'postgres:16', volumes: ['data:/pg/data', 'wal:/wal'] } });
-  for (const name of ['shop/data', 'shop/wal'])
-    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  const { code, stderr } = await apply({ db: { image: 'postgres:16', ...next } });
-  expect(stderr.includes('no longer have the volume shop/data'), stderr).toBe(asks);
-  expect(code === 0, stderr).toBe(!asks);
-});
-
-test.each([
-  [true, { tmpfs: ['/pg/data'] }],
-  [true, { volumes: ['/srv/pg:/pg/data'] }],
-  [false, { tmpfs: ['/tmp', '/run'] }],
-  [false, { volumes: ['/run/docker.sock:/var/run/docker.sock'] }],
-])('whether a new mount may hide the VOLUME of an image is %s for %j', async (asks, next) => {
-  await apply({ db: { image: 'postgres:16' } });
-  const name = 'shop-db/image-volumes';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  const { code, stderr } = await apply({ db: { image: 'postgres:16', ...next } });
-  expect(stderr.includes('If the image has a VOLUME there'), stderr).toBe(asks);
-  expect(code === 0, stderr).toBe(!asks);
 });
 
 test('apply and status name the unprotected data of an application, with the reason', async () => {
@@ -349,73 +228,6 @@ test('x-tendril takes backup: none, and a service can still have its own setting
     .flatMap((one) => (one.type === 'applyService' ? [one.spec.backup] : []));
   expect(backups).toEqual([{ keep: 3 }, 'none']);
 });
-
-test.each([
-  ['would start empty; the data stays in db.team/data', [{ name: 'pgdata', path: 'pg/data' }]],
-  ['no longer have the volume db.team/data at /pg/data', [{ name: 'data', path: 'pg' }]],
-  ['no longer have the volume db.team/data at /pg/data', []],
-])('outside an application, apply asks too: %s', async (fact, next) => {
-  await rig.run('namespace create team');
-  const change = (volumes: object[], flags = '') => {
-    const spec = { ...serviceView().spec, volumes };
-    const service = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'db' }, spec };
-    return rig.run(`apply -n team -f - ${flags}`, { stdin: JSON.stringify(service) });
-  };
-  const first = [{ name: 'data', path: 'pg/data' }];
-  const { spec } = serviceView();
-  rig.backend.putService(serviceView({ name: 'db.team', spec: { ...spec, volumes: first } }));
-  expect((await change(next, '--dry-run')).stderr).toBe('');
-  const name = 'db.team/data';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect(await change(first)).toMatchObject({ code: 0, stderr: '' });
-  expect(await change(next)).toMatchObject({ stdout: '', stderr: expect.stringContaining(fact) });
-  expect((await change(next, '--yes')).code).toBe(0);
-});
-
-test.each([
-  ['shop/data', database('data'), { pg: { image: 'pg:17', volumes: ['data:/pg'] } }],
-  ['shop/data', database('data'), { pg: { image: 'postgres:17', volumes: ['pgdata:/pg'] } }],
-  ['shop-db/image-volumes', { image: 'postgres:16' }, { db: database('/srv/pg') }],
-])('hiding %s of %j with %j needs an answer', async (name, db, next) => {
-  await apply({ db });
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect(await apply(next)).toMatchObject({ stdout: '', stderr: expect.stringContaining(name) });
-  expect((await apply(next, '--yes')).code).toBe(0);
-  expect((await apply(next)).code).toBe(0);
-});
-
-test('renaming a volume that a deleted application has left needs an answer', async () => {
-  const name = 'shop/data';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect((await apply({ db: database('pgdata') })).stderr).toContain(`data stays in ${name}`);
-  expect((await apply({ db: database('data') })).code).toBe(0);
-});
-
-test.each([
-  [{ replicas: undefined }, 'web runs per-site, and would stop'],
-  [{ uses: [{ service: 'bd' }] }, 'web would use the service bd, which does not exist'],
-  [{ replicas: 0 }, ''],
-  [{ uses: [{ service: 'db' }, { service: 'cache' }] }, ''],
-])('changing a per-site service with %j asks: %s', async (change, fact) => {
-  const fields = { replicas: 'per-site', uses: [{ service: 'db' }] };
-  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['web'], ...fields });
-  rig.backend.putService(serviceView({ name: 'db' }));
-  rig.backend.putService(serviceView({ spec }));
-  const metadata = { name: 'web' };
-  const service = {
-    apiVersion: 'tendril/v1',
-    kind: 'Service',
-    metadata,
-    spec: { ...spec, ...change },
-  };
-  const { code, stderr } = await rig.run('apply -f -', { stdin: JSON.stringify(service) });
-  expect(stderr).toContain(fact);
-  expect(code === 0, stderr).toBe(fact === '');
-});
-
-function mountPart(source: string, target: string, subpath: string) {
-  return { type: 'volume', source, target, volume: { subpath } };
-}
 
 test('a missing variable suggests --per-site, unless the flag is given', async () => {
   const services = { web: { image: `web:\${TAG:?}` } };

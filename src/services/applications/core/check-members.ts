@@ -93,7 +93,7 @@ export function checkMembers(
  * The rules of each kind read the state, so `check` may store these resources while it runs. They
  * are restored afterwards.
  */
-export function withTemporaryResources<T>(
+function withTemporaryResources<T>(
   state: OrchestratorState,
   resources: readonly ResourceRequest[],
   check: () => T,
@@ -109,7 +109,7 @@ export function withTemporaryResources<T>(
 }
 
 /** Call this only within `withTemporaryResources`. */
-export function storeTemporarily(state: OrchestratorState, resource: ResourceRequest): void {
+function storeTemporarily(state: OrchestratorState, resource: ResourceRequest): void {
   const { folderBytes, kind, labels, name, spec } = resource;
   state.putResource({ kind, name, labels, spec, folderBytes, createdAtMs: 0, updatedAtMs: 0 });
 }

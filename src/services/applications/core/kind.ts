@@ -2,7 +2,6 @@ import { isAllowed } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { assert, must } from '../../../core/base/assert.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
-import { impactOnService } from '../../../core/kinds/impact.ts';
 import {
   type Declaration,
   formatLabels,
@@ -13,7 +12,6 @@ import { describeOrigin } from '../../../core/kinds/service/columns.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { previewContents } from '../../reconcile/core/contents.ts';
-import { findOwnService } from '../../reconcile/core/services.ts';
 import { resourcesWith } from '../../values/core/resolver.ts';
 import { warnOfLackingSites } from '../../values/core/skipped-sites.ts';
 import { isServiceMember } from './member-requests.ts';
@@ -70,15 +68,6 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
   },
   preview: (declaration, context) => previewMembers(applyRequest(declaration), context),
   compareMembers,
-  impact(declaration, { state }) {
-    const { members, name } = applyRequest(declaration);
-    const contents = resourcesWith(state, members);
-    return members.filter(isServiceMember).flatMap((member) => {
-      const service = findOwnService(state, member.name);
-      const next = previewContents(contents, member.spec, namespaceOf(name));
-      return service ? impactOnService(service, next) : [];
-    });
-  },
   warning(declaration, { state }) {
     const { members, name } = applyRequest(declaration);
     const contents = resourcesWith(state, members);

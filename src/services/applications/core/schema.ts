@@ -1,6 +1,7 @@
 /** An Application: resources that are applied, updated and rolled back together (ADR 0072). */
 
 import * as z from 'zod/mini';
+import { intentFields } from '../../../changes/core/intent.ts';
 import { must } from '../../../core/base/assert.ts';
 import { maxItems } from '../../../core/base/length-checks.ts';
 import { configKind } from '../../../core/kinds/config/kind.ts';
@@ -55,6 +56,7 @@ const applicationSpecSchema = z.strictObject({
   source: z.optional(projectSourceSchema),
   /** Where the manifests come from. A GitSource or `tendril apply --commit` writes it. */
   commit: z.optional(commitSchema),
+  ...intentFields,
 });
 export type ApplicationSpec = z.output<typeof applicationSpecSchema> & {
   /** The API replaces `source` with this field, and adds the converted members. */

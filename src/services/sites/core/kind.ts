@@ -1,6 +1,6 @@
 import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
-import { impactOfSource, warnOfSource } from '../../values/core/value-changes.ts';
+import { warnOfSource } from '../../values/core/value-changes.ts';
 import { siteColumns } from './columns.ts';
 import { SITE_KIND, type SiteSpec, type SiteView, siteSchema, siteViewSchema } from './schema.ts';
 import { deadlineMsOf } from './serial.ts';
@@ -31,8 +31,6 @@ export const siteKind: ResourceKind<SiteSpec, SiteView> = {
   view: siteView,
   briefView: (site) => ({ ...site, nodes: [], services: [], failedTasks: [] }),
   visibleView: visibleSite,
-  impact: (record, { state }) =>
-    impactOfSource(state, { kind: SITE_KIND, name: record.name, record }),
   warning(record, { nowMs, state }) {
     const { name, spec } = record;
     const isLate = spec.enrol && deadlineMsOf(spec.enrol) <= nowMs && !state.children.has(name);

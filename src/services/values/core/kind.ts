@@ -7,7 +7,7 @@ import {
   valueSetSchema,
   valueSetViewSchema,
 } from './schema.ts';
-import { impactOfSource, warnOfSource } from './value-changes.ts';
+import { warnOfSource } from './value-changes.ts';
 
 const kind = 'ValueSet';
 
@@ -35,7 +35,6 @@ export const valueSetKind: ResourceKind<ValueSetSpec, ValueSetView> = {
     const record = state.resource(kind, name);
     return record ? valueSetView(record) : null;
   },
-  impact: (record, { state }) => impactOfSource(state, { kind, name: record.name, record }),
   warning: (record, { state }) => warnOfSource(state, { kind, name: record.name, record }),
 };
 

@@ -14,7 +14,6 @@ import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
-import { type Impact, impactOnService } from '../../../core/kinds/impact.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { SiteRow, SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
@@ -260,13 +259,6 @@ export function changeSiteTable(
   }
   passValuesOn(state, service, present, changes);
   changes.changedServices.add(key);
-}
-
-/** What the change would do to running instances. */
-export function impactOfSource(state: OrchestratorState, change: SourceChange): readonly Impact[] {
-  return [...changedSpecs(state, change, scopeOf(state, change))].flatMap(([service, spec]) =>
-    impactOnService(service, spec),
-  );
 }
 
 /** Names the services that sites could no longer run after the change. Null if there are none. */

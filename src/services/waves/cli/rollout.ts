@@ -9,6 +9,7 @@ import {
   addNowOption,
   addOutputOption,
   addUpdateWaitOptions,
+  addYesOption,
   wholeNumber,
 } from '../../../cli/options.ts';
 import { formatJson } from '../../../cli/output/json.ts';
@@ -47,6 +48,7 @@ export function register(program: Command, shell: Shell): void {
   registerStatus(rollout, shell);
   for (const [action, done, description] of ACTIONS) {
     const command = addTargetArgument(rollout.command(action)).description(description);
+    if (action === 'abort') addYesOption(command);
     if (action === 'resume' || action === 'promote')
       addUpdateWaitOptions(addNowOption(command), 'all instances have the new version');
     addExamples(command, `tendril rollout ${action} shop`).action(
@@ -92,7 +94,7 @@ function registerPins(program: Command, rollout: Command, shell: Shell): void {
     [pin, 'pin'],
     [unpin, 'unpin'],
   ] as const)
-    addExamples(command, `tendril rollout ${action} shop --site ulm`).action(
+    addExamples(addYesOption(command), `tendril rollout ${action} shop --site ulm`).action(
       (words: string[], { version }: { readonly version?: number }, called: Command) => {
         const { site } = program.opts<{ site?: string }>();
         if (!site) throw new InvalidArgumentError('Name the site with --site.');

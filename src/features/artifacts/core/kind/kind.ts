@@ -1,5 +1,4 @@
 import { listUsers } from '../../../../core/kinds/config/rules.ts';
-import { impactOnUsers } from '../../../../core/kinds/impact.ts';
 import type { ResourceKind } from '../../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
@@ -37,7 +36,6 @@ export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
     const record = state.resource('Artifact', name);
     return record ? artifactView(record, state) : null;
   },
-  impact: (declaration, { state }) => impactOnUsers(state, 'Artifact', declaration),
 };
 
 function artifactView(

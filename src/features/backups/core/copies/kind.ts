@@ -58,7 +58,6 @@ export const backupStoreKind: ResourceKind<BackupStoreSpec, BackupStoreView, Sea
     const isChanged = digest !== undefined && digest !== spec.s3?.credentials.digest;
     return writtenSpec(spec, isChanged ? '(hidden, changed)' : HIDDEN_VALUE);
   },
-  impact: () => [],
 };
 
 function storeView(record: ResourceRecord): BackupStoreView {

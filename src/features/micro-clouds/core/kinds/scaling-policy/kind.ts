@@ -32,7 +32,6 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<ScalingPolicyView>(KIND),
   preview: ({ spec }) => writtenPolicy(spec),
-  impact: () => [],
 };
 
 /** The policy in the form that users write in a manifest. */

@@ -29,7 +29,6 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<TopologyView>(KIND),
   writtenSpec,
-  impact: () => [],
 };
 
 function writtenSpec({ regions, ...spec }: TopologySpec): object {

@@ -25,5 +25,4 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<QueueView>(KIND),
-  impact: () => [],
 };

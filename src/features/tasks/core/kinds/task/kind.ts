@@ -33,7 +33,6 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<TaskView>(KIND),
-  impact: () => [],
   warning: ({ name, spec }, { state }) =>
     warnOfLackingSites(state, previewContents(state, workOf(spec).program, namespaceOf(name))),
 };

@@ -1,0 +1,238 @@
+/**
+ * Finds what a change would do that nobody may have meant: stop an application at a site, leave its
+ * data behind, or end its backups. Only the outcome counts, whichever request leads to it.
+ */
+import { namespaceOf, shortName } from '../../core/base/namespaces.ts';
+import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
+import { readPatch, withPatch } from '../../core/model/spec/site-table-schema.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import type { DataUser } from '../../data/core/application-data.ts';
+import { backupOrderAt } from '../../data/core/backup-orders.ts';
+import { findExemption, readBackupOrder } from '../../data/core/backup-settings.ts';
+import type { DataRecord } from '../../data/core/data-table.ts';
+import { ownerOfService } from '../../data/core/volumes.ts';
+import { keyOfSubject, servicesOf } from '../../releases/core/history.ts';
+import { currentSpecOf } from '../../services/applications/core/members.ts';
+import { pathOfChild } from '../../services/values/core/child-specs.ts';
+import type { ApplyChange } from './change.ts';
+import { explainLostData, findDataBeside, isKept, type Renames } from './lost-data.ts';
+import {
+  type FindPlaces,
+  findNextReleases,
+  findPlacementTest,
+  isWantedAt,
+  listCurrent,
+  listSiteInstances,
+  type NextRelease,
+  type PatchedSpec,
+  type SiteInstance,
+  withOwnPatches,
+} from './next-services.ts';
+
+export interface Harm {
+  /** `stop:shop`, `data:shop/data` or `backup:shop/data`. */
+  readonly name: string;
+  /** What would happen, as a sentence. For a stop, only its cause, if that is not obvious. */
+  readonly text: string;
+  readonly sites: string[];
+}
+
+interface Finding {
+  readonly name: string;
+  readonly text: string;
+  readonly site: string;
+}
+
+/** Sorted by name, and the sites too. */
+export function findHarms(
+  state: OrchestratorState,
+  change: ApplyChange,
+  placesOf: FindPlaces,
+): Harm[] {
+  const renames: Renames = new Map(
+    change.parts.flatMap((one) => (one.type === 'adoptVolume' ? [[one.from, one.to]] : [])),
+  );
+  const isDeclared = change.parts.some(({ type }) => type.startsWith('apply'));
+  const findings = findNextReleases(state, change).flatMap((release) => {
+    const { leaving, stops } = findStops(state, release, change.inactive ?? [], placesOf);
+    return [
+      ...stops,
+      ...findDataHarms(state, release, { isDeclared, leaving, renames }),
+      ...findEmptyStarts(state, release, renames),
+    ];
+  });
+  return [...Map.groupBy(findings, ({ name }) => name)]
+    .map(([name, all]) => ({
+      name,
+      text: all[0]?.text ?? '',
+      sites: [...new Set(all.map(({ site }) => site || state.name))].sort(),
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The instances of the release's services that it can change, each with what is wanted there now. */
+function listAffected(state: OrchestratorState, { site, subject }: NextRelease) {
+  return servicesOf(state, subject).map((service) => {
+    const current = withOwnPatches(currentSpecOf(service));
+    const instances = listSiteInstances(state, service)
+      .filter((at) => (site === undefined ? !at.isPinned : `${at.site}/`.startsWith(`${site}/`)))
+      .map((at) => ({
+        ...at,
+        before: site === undefined ? current : withOwnPatches(state.specOf(at.instance)),
+      }))
+      .filter((at) => isWantedAt(at.before, at.site));
+    return { service, instances };
+  });
+}
+
+/** A release may remove a member, so that counts only if the site is left with nothing. */
+function findStops(
+  state: OrchestratorState,
+  release: NextRelease,
+  inactive: readonly string[],
+  placesOf: FindPlaces,
+) {
+  const { members, subject } = release;
+  const ended: (Finding & { readonly isRemoved: boolean })[] = [];
+  const staying = new Set<string>();
+  const affected = listAffected(state, release);
+  for (const { instances, service } of affected) {
+    const next = members.get(service.key);
+    const isPlaced = next && findPlacementTest(release, service, next.spec, placesOf);
+    const stays = (at: SiteInstance) =>
+      next && isPlaced?.(at) && release.isSelected(at.site) && isWantedAt(next, at.site);
+    const kept = new Set(instances.filter(stays).map(({ site }) => site));
+    const count = next?.spec.replicas;
+    const isShort =
+      typeof count === 'number' && isForEachPlace(currentSpecOf(service)) && count < kept.size;
+    const isRemoved =
+      (!next || !!next.spec.application?.isAbsent) && !inactive.includes(service.key);
+    const cause = isShort
+      ? `It would run ${count} in total instead of ${currentSpecOf(service).replicas}.`
+      : next
+        ? ''
+        : 'Its profile is not active.';
+    for (const { site } of instances)
+      if (kept.has(site) && !isShort) staying.add(site);
+      else ended.push({ name: service.key, text: isRemoved ? '' : cause, site, isRemoved });
+  }
+  const added = [...members].filter(([key]) =>
+    affected.every(({ instances, service }) => service.key !== key || instances.length === 0),
+  );
+  const isReplaced = (site: string) =>
+    release.isSelected(site) && added.some(([, one]) => isWantedAt(one, site));
+  const leaving = new Set<string>();
+  const stops = ended.flatMap(({ isRemoved, name: key, site, text }) => {
+    const isWhole = !staying.has(site) && !(isRemoved && isReplaced(site));
+    if (isWhole && text === '') leaving.add(site);
+    const name = isWhole ? keyOfSubject(subject) : key;
+    return isWhole || !isRemoved ? { name: `stop:${name}`, text, site } : [];
+  });
+  return { leaving, stops };
+}
+
+interface DataContext {
+  /** Only a declaration changes the backup policy (backups/policy-outlives-versions). */
+  readonly isDeclared: boolean;
+  /** The sites at which the whole release stops. That its data stays behind goes without saying. */
+  readonly leaving: ReadonlySet<string>;
+  readonly renames: Renames;
+}
+
+function findDataHarms(
+  state: OrchestratorState,
+  release: NextRelease,
+  { isDeclared, leaving, renames }: DataContext,
+): Finding[] {
+  const specAt = createSpecFinder();
+  const ownerOf = (key: string) => {
+    const service = state.services.get(key);
+    return service ? ownerOfService(service) : key;
+  };
+  const usersAt = (site: string): DataUser[] =>
+    [...release.members].flatMap(([key, one]) =>
+      one.spec.application?.isAbsent ? [] : { owner: ownerOf(key), spec: specAt(one, site) },
+    );
+  const nextBySite = new Map<string, DataUser[]>();
+  const orders = new Map<string, ReturnType<typeof readBackupOrder>>();
+  return listAffected(state, release).flatMap(({ instances, service }) => {
+    const next = release.members.get(service.key);
+    return instances.flatMap(({ before, child, site }) => {
+      const records = state.volumes.recordsAt(child).filter(isKept);
+      if (records.length === 0 || leaving.has(site)) return [];
+      // A site that lacks a value keeps what it runs.
+      if (next?.patchAt(site)?.startsWith('{"problem"')) return [];
+      // Without the site's conversion, the two releases can only be compared with their defaults.
+      const isKnown = !next || next.patchAt(site) !== undefined;
+      const old = {
+        owner: ownerOf(service.key),
+        spec: isKnown ? specAt(before, site) : before.spec,
+      };
+      const users = nextBySite.getOrInsertComputed(site, usersAt);
+      const { lost, used } = explainLostData(old, users, records, renames);
+      const order = () => orders.getOrInsertComputed(site, () => readBackupOrder(users));
+      const isEnded = (one: DataRecord) =>
+        findExemption(order(), one) && !findExemption(backupOrderAt(service, site), one);
+      return [
+        ...lost.map(({ record, text }) => ({ name: `data:${record.name}`, text, site })),
+        ...(isDeclared ? used.filter(isEnded) : []).map(({ name }) => ({
+          name: `backup:${name}`,
+          text: `The backups of ${name} would end.`,
+          site,
+        })),
+      ];
+    });
+  });
+}
+
+/** Most conversions change only variables, so the sites can share one spec. */
+function createSpecFinder() {
+  const known = new Map<PatchedSpec['spec'], Map<string, PatchedSpec['spec']>>();
+  return ({ patchAt, spec }: PatchedSpec, site: string) => {
+    const patch = patchAt(site);
+    if (!patch || !/"(?:backup|mounts|tmpfs|volumes)":/.test(patch)) return spec;
+    return known
+      .getOrInsert(spec, new Map())
+      .getOrInsertComputed(patch, () => withPatch(spec, readPatch(patch)));
+  };
+}
+
+/** New storage beside data that a deleted service has left, or that a renamed application has. */
+function findEmptyStarts(
+  state: OrchestratorState,
+  { isSelected, members, subject }: NextRelease,
+  renames: Renames,
+): Finding[] {
+  const twin = findTwin(state, subject, [...members.keys()]);
+  return [...members].flatMap(([key, { spec }], at) => {
+    if (state.services.get(key)?.owner === 'parent') return [];
+    const cause = twin ? `${twin.name} has the same services as ${keyOfSubject(subject)}. ` : '';
+    return findDataBeside(state, { owner: key, spec }, twin?.users[at], renames)
+      .map(({ record, text }) => ({
+        name: `data:${record.name}`,
+        text: cause + text,
+        site: pathOfChild(state, record.child),
+      }))
+      .filter(({ site }) => isSelected(site));
+  });
+}
+
+/** For a new application: another one with the same members, in the order of `keys`. */
+function findTwin(state: OrchestratorState, subject: string, keys: readonly string[]) {
+  const name = keyOfSubject(subject);
+  if (!subject.startsWith('application/') || state.resource('Application', name)) return undefined;
+  const memberOf = (application: string, key: string) =>
+    shortName(key).slice(shortName(application).length);
+  for (const { name: other } of state.resourcesOf('Application')) {
+    if (namespaceOf(other) !== namespaceOf(name)) continue;
+    const services = listCurrent(state, `application/${other}`);
+    const users = keys.flatMap((key) =>
+      services
+        .filter((one) => memberOf(other, one.name) === memberOf(name, key))
+        .map(({ name: owner, spec }) => ({ owner, spec })),
+    );
+    if (users.length === keys.length && users.length === services.length)
+      return { name: other, users };
+  }
+  return undefined;
+}

@@ -1,0 +1,177 @@
+/**
+ * Previews a change, or checks it before it goes to the log. If its parts can affect each other, it
+ * is tried on a copy of the orchestrator, with the code that the log will run.
+ */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { must } from '../../core/base/assert.ts';
+import { refused } from '../../core/base/result.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { apply } from '../../core/orchestrator/state/apply.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { childView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import {
+  RequestChecker,
+  type RequestCheckerComponents,
+} from '../../drivers/orchestrator/request-checker.ts';
+import { partsOf } from '../../services/applications/core/member-requests.ts';
+import { answerOf, basisOf, NOT_TRIED } from '../core/apply-change.ts';
+import type { ApplyChange } from '../core/change.ts';
+import { describeHarm, isAccepted, refuseHarms } from '../core/consent.ts';
+import { findEffects, type SiteEffect } from '../core/effects.ts';
+import { findHarms } from '../core/harms.ts';
+import { isKept } from '../core/lost-data.ts';
+import type { ChangePreview } from '../core/schema.ts';
+
+export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'parts'> {
+  /** The harms that the sender has named. */
+  readonly accepted: readonly string[];
+  /** The volumes that the manifests call renamed. Those that already are need no request. */
+  readonly renames?: readonly { readonly from: string; readonly to: string }[];
+  /** Shows the orchestrator as each part finds it. */
+  readonly beforePart?: (at: number, context: ViewContext) => void;
+}
+
+export interface PreviewedChange extends Omit<ChangePreview, 'effects'> {
+  readonly results: readonly RequestResult[];
+  readonly effects: readonly SiteEffect[];
+  /** The keys of the services that each part concerns. */
+  readonly services: readonly ReadonlySet<string>[];
+}
+
+interface Trial {
+  /** The copy with the change, or the orchestrator itself. */
+  readonly core: Orchestrator;
+  readonly change: ApplyChange;
+  readonly results: readonly RequestResult[];
+  readonly services: readonly Set<string>[];
+}
+
+export class ChangeChecker {
+  readonly #components: Omit<RequestCheckerComponents, 'children'>;
+
+  constructor(components: Omit<RequestCheckerComponents, 'children'>) {
+    this.#components = components;
+  }
+
+  async preview(query: ChangeQuery): Promise<PreviewedChange> {
+    const { state } = this.#components.driver.core;
+    const basis = basisOf(state, query.parts);
+    const trial = await this.#try(query, true);
+    const { core, results, services } = trial;
+    if (!results.every(({ ok }) => ok)) return { basis, results, services, effects: [], harms: [] };
+    const harms = this.#findHarms(trial).filter((one) => !isAccepted(one, query.accepted));
+    const effects: SiteEffect[][] = [];
+    for (const key of new Set(services.flatMap((keys) => [...keys]))) {
+      await nextTurn();
+      const service = core.state.services.get(key);
+      if (service) effects.push(findEffects(state, service, this.#placesIn(core)));
+    }
+    return { basis, results, services, effects: effects.flat(), harms: harms.map(describeHarm) };
+  }
+
+  /** Calls `propose` unless the change is refused. */
+  async submit(
+    query: ChangeQuery,
+    propose: (change: ApplyChange) => Promise<RequestResult>,
+  ): Promise<RequestResult> {
+    const trial = await this.#try(query, false);
+    if (!trial.results.every(({ ok }) => ok)) return answerOf(trial.results);
+    const harms = this.#findHarms(trial);
+    const open = harms.filter((one) => !isAccepted(one, query.accepted));
+    if (open.length > 0) return refused(refuseHarms(open));
+    const accepted = harms.map(({ name, sites }) => ({ name, sites }));
+    return propose({ ...trial.change, ...(accepted.length > 0 && { accepted }) });
+  }
+
+  #findHarms({ change, core }: Trial) {
+    return findHarms(this.#components.driver.core.state, change, this.#placesIn(core));
+  }
+
+  #placesIn(core: Orchestrator) {
+    return core.findPlaces(this.#components.clock.nowMs());
+  }
+
+  async #try(query: ChangeQuery, isDryRun: boolean): Promise<Trial> {
+    const { clock, driver, hooks } = this.#components;
+    const { changeCount: triedAt } = driver.core.state;
+    const requests = [...query.parts, ...listAdoptions(driver.core.state, query)];
+    const isIndirect = requests.some((part) => reachesInstances(driver.core.state, part));
+    const isCopied = isDryRun || isIndirect || requests.length > 1;
+    const core = isCopied ? await this.#copy() : driver.core;
+    const views = () => core.viewContext(clock.nowMs());
+    const children = () => [...core.state.children.keys()].map((name) => childView(name, views()));
+    const checker = new RequestChecker({ ...this.#components, driver: { core }, children }, null);
+    const tryPart = async (part: ClientRequest) => {
+      const services = new Set(
+        partsOf(part).flatMap((one) => (one.type === 'applyService' ? one.name : [])),
+      );
+      const refusal = checker.precheck(part);
+      const prepared = refusal && !refusal.ok ? refusal : await checker.prepare(part, isDryRun);
+      if (!prepared.ok) return { request: part, services, result: prepared };
+      const request = prepared.value;
+      if (!isCopied) return { request, services, result: NOT_TRIED };
+      const command = { type: 'request', request } as const;
+      const { answer, changedServices } = apply(core.state, { command, atMs: clock.nowMs() });
+      await nextTurn(); // a large change must not delay heartbeats
+      return {
+        request,
+        services: services.union(changedServices),
+        result: must(answer, 'an answer'),
+      };
+    };
+    const tried = [];
+    for (const [at, part] of requests.entries()) {
+      query.beforePart?.(at, views());
+      tried.push(await tryPart(part));
+    }
+    const conversions: ClientRequest[] = [];
+    for (const feature of isIndirect && tried.every(({ result }) => result.ok) ? hooks : [])
+      for (const request of (await feature.findConversions?.(core.state)) ?? []) {
+        const conversion = await tryPart(request);
+        if (conversion.result.ok) conversions.push(conversion.request);
+        for (const one of tried.filter(({ request }) => isSetting(request)))
+          for (const key of conversion.services) one.services.add(key);
+      }
+    const { basis, inactive } = query;
+    const parts = tried.map(({ request }) => request);
+    return {
+      core,
+      change: { type: 'applyChange', parts, conversions, inactive, basis, triedAt },
+      results: tried.map(({ result }) => result),
+      services: tried.map(({ services }) => services),
+    };
+  }
+
+  async #copy(): Promise<Orchestrator> {
+    const { clock, driver } = this.#components;
+    const init = { controllers: [], hasPolicyModule: false, entriesPerSnapshot: Infinity };
+    const build = driver.core.fork(clock.nowMs(), init);
+    await nextTurn();
+    return build();
+  }
+}
+
+function listAdoptions({ volumes }: OrchestratorState, { renames = [] }: ChangeQuery) {
+  return renames
+    .filter(({ from, to }) =>
+      volumes.named(from).some((one) => isKept(one) && !one.aliases?.includes(to)),
+    )
+    .map((rename) => ({ type: 'adoptVolume', ...rename }) as const);
+}
+
+function isSetting(part: ClientRequest): part is ClientRequest & { kind: string; name: string } {
+  return 'kind' in part && (part.kind === 'Site' || part.kind === 'ValueSet');
+}
+
+/** Whether the part can change what runs through labels or values, which only a copy shows. */
+function reachesInstances(state: OrchestratorState, part: ClientRequest): boolean {
+  if (part.type === 'labelNode') return state.countOn(part.node) > 0;
+  if (!isSetting(part)) return false;
+  const isProject = (key: string) => state.services.get(key)?.declared?.sitePatches !== undefined;
+  return part.kind === 'Site'
+    ? state.instancesOn(part.name.split('/', 1).join()).some(({ service }) => isProject(service))
+    : state.services.keys().some(isProject);
+}
