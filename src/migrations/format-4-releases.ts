@@ -4,7 +4,10 @@
  * stay, each as a release of its own, and a logged rollback gets the target that it had then. A
  * site numbered its parent's versions itself, so its earlier entries have no number.
  */
+
 import { isEqual } from '../core/base/equal.ts';
+import type { ServiceRequest } from '../core/model/requests.ts';
+import { replicasOf } from '../core/model/spec/replica-count.ts';
 import { changeOf } from '../core/model/spec/spec-change.ts';
 import { apply } from '../core/orchestrator/state/apply.ts';
 import { type AppliedChanges, Changes } from '../core/orchestrator/state/changes.ts';
@@ -31,9 +34,12 @@ import {
   RevisedSubjects,
 } from '../releases/core/revisions.ts';
 import { findReturns } from '../releases/core/rollbacks.ts';
+import { partsOf } from '../services/applications/core/member-requests.ts';
+import { currentSpecOf } from '../services/applications/core/members.ts';
 import { APPLICATION_KIND, hasSameMembers } from '../services/applications/core/records.ts';
 import { isOfParent } from '../services/applications/core/site-history.ts';
 import { activeSpecOf, hasHeldMember } from '../services/maintenance/core/switches.ts';
+import { findOwnService } from '../services/reconcile/core/services.ts';
 import { currentVersion, specOf, versionOf } from '../services/rollouts/core/versions.ts';
 import { withRowsForRollback } from '../services/values/core/rollouts.ts';
 import { SiteReplay } from './format-4-sites.ts';
@@ -104,6 +110,7 @@ export class ReleaseReplay {
     const history =
       request.type === 'applyService' && findHistory(state, `service/${request.name}`);
     if (history) history.entries = history.entries.map((one) => ({ ...one, cause: 'apply' }));
+    for (const part of partsOf(request)) if (part.type === 'applyService') keepPlaces(state, part);
     if (request.type !== 'rollbackService' && request.type !== 'rollbackApplication')
       return apply(state, logged, handle);
     const { name } = request;
@@ -237,4 +244,13 @@ function findVersion(state: OrchestratorState, service: ServiceRecord, to: numbe
     .filter(({ generation, outcome }) => generation <= last && outcome !== 'failed')
     .filter((version) => changeOf(specOf(service, version), active) === 'instances');
   return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
+}
+
+/** Format 4 ignored an edit that only changed `replicas` among `per-site`, `per-node` and 0. */
+function keepPlaces(state: OrchestratorState, request: ServiceRequest): void {
+  const service = findOwnService(state, request.name);
+  if (!service || service.replicas + replicasOf(request.spec) > 0) return;
+  const declared = service.declared ?? currentSpecOf(service);
+  const spec = { ...request.spec, replicas: declared.replicas };
+  if (isEqual([spec, request.labels], [declared, service.labels])) Object.assign(request, { spec });
 }

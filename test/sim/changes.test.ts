@@ -15,6 +15,7 @@ type Query = Partial<ChangeQuery>;
 
 class Changer {
   readonly fleet: WaveFleet;
+  hasData = true;
 
   constructor(fleet: WaveFleet) {
     this.fleet = fleet;
@@ -29,12 +30,16 @@ class Changer {
     const { state } = this.fleet.context;
     for (const record of state.volumes.all().filter(({ id }) => !id)) {
       const paths = [record.name.split('/')[1] ?? ''];
-      state.volumes.update(record, { id: `${record.name} ${record.child}`, state: 'present', paths });
+      state.volumes.update(record, {
+        id: state.hash(`${record.name} ${record.child}`).slice(0, 16),
+        state: 'present',
+        paths,
+      });
     }
   }
 
   get #checker() {
-    this.reportData();
+    if (this.hasData) this.reportData();
     const { clock, driver } = this.fleet.root;
     const findConversions = async (state: Parameters<typeof reconvertShop>[0]) =>
       [reconvertShop(state)].filter((one) => one !== null);
@@ -61,7 +66,8 @@ class Changer {
   }
 
   async apply(parts: ClientRequest[], query: Query = {}, seconds = 20) {
-    expect(await this.submit(parts, query)).toMatchObject({ ok: true });
+    const result = await this.submit(parts, query);
+    expect(result.ok, JSON.stringify(result)).toBe(true);
     await this.fleet.run(seconds);
   }
 
@@ -207,7 +213,7 @@ test('the labels and values of a per-site project count, also below a region', a
   const site = (name: string, labels: object, values = {}) =>
     resource('Site', name, { values }, labels);
   const project = (env: string) => {
-    const text = `{services: {pg: {image: pg, environment: {A: "\${A:-}"}, volumes: ["pg:\${DIR:-/pg}"]}}, volumes: {pg: {}}}`;
+    const text = `{services: {pg: {image: pg, environment: {A: "\${A:-}"}, volumes: ["pg:/pg"], tmpfs: ["\${DIR:-/tmp}"]}}, volumes: {pg: {}}}`;
     const expanded = expandShop(fleet.context.state, text, { labels: { env } });
     return applicationKind.applyRequest(must(expanded.ok ? expanded.value : null, 'a project'));
   };
@@ -219,8 +225,8 @@ test('the labels and values of a per-site project count, also below a region', a
   expect(await changer.harms({ type: 'deleteResource', kind: 'Site', name: 'ulm' })).toEqual([
     'stop:shop@ulm',
   ]);
-  expect(await changer.harms(site('ulm', live, { DIR: '/db' }))).toEqual(['data:shop/pg@ulm']);
-  const defaults = resource('ValueSet', 'defaults', { values: { DIR: '/db' } });
+  expect(await changer.harms(site('ulm', live, { DIR: '/pg/base' }))).toEqual(['data:shop/pg@ulm']);
+  const defaults = resource('ValueSet', 'defaults', { values: { DIR: '/pg/base' } });
   expect(await changer.harms(defaults)).toEqual(['data:shop/pg@south/graz+ulm']);
   const { effects, harms } = await changer.preview(site('ulm', live, { A: '1' }));
   expect([harms, effects.map(({ action, site }) => `${site} ${action}`).sort()]).toEqual([
@@ -267,6 +273,7 @@ test.each([1, 2, 3])('what a preview says is what then happens (seed %i)', async
   const random = new Prng(seed);
   const pick = <Item>(...items: Item[]) => pickFrom(random, items);
   const changer = await Changer.start();
+  changer.hasData = false; // a site that returns would wait for it
   const seen = new Set<string>();
   for (let step = 0; step < 10; step += 1) {
     const member = () =>

@@ -108,8 +108,9 @@ export const storeService: RequestHandler<'applyService'> = (state, request, cha
   }
   const declared = service.declared ?? must(service.specs.get(service.generation), 'present spec');
   const scaled = service.replicas !== replicas;
+  const withoutCount = (one: ServiceSpec) => (isForEachPlace(one) ? one : { ...one, replicas: 0 });
   const isSame =
-    isEqual({ ...declared, replicas: 0 }, { ...spec, replicas: 0 }) &&
+    isEqual(withoutCount(declared), withoutCount(spec)) &&
     !compareRestoredContents(state, service, spec);
   if (isSame && !scaled && isEqual(service.labels, labels))
     return ok({ effect: 'unchanged', name });
