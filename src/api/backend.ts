@@ -5,7 +5,7 @@
  */
 
 import type { Duplex, Readable } from 'node:stream';
-import type { ChangeQuery, PreviewedChange } from '../changes/node/change-checker.ts';
+import type { ChangeQuery, PreviewedChange } from '../changes/core/change.ts';
 import type { Identity, Principal, Scope, SenderRights } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';

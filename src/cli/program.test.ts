@@ -247,7 +247,7 @@ describe('changes', () => {
     );
     expect(await rig.run('apply -f all.yaml')).toEqual({
       code: 4,
-      stdout: 'service/api created\n',
+      stdout: '',
       stderr:
         'error: No known machine meets the requirements: service/web\n  all.yaml:8: web: spec.resources.cpu: no machine has 900 cores\n' +
         '  hint: Lower the resources in the manifest, or add a larger node.\n',

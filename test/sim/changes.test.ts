@@ -1,7 +1,7 @@
 /** Previews, consent and whole files, with the checks of the API on a simulated fleet. */
 import { describe, expect, test } from 'vitest';
-import type { ApplyChange } from '../../src/changes/core/change.ts';
-import { ChangeChecker, type ChangeQuery } from '../../src/changes/node/change-checker.ts';
+import type { ChangeQuery } from '../../src/changes/core/change.ts';
+import { ChangeChecker } from '../../src/changes/node/change-checker.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { Prng, pick as pickFrom } from '../../src/core/base/prng.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
@@ -16,6 +16,7 @@ type Query = Partial<ChangeQuery>;
 class Changer {
   readonly fleet: WaveFleet;
   hasData = true;
+  canConvert = true;
 
   constructor(fleet: WaveFleet) {
     this.fleet = fleet;
@@ -42,7 +43,11 @@ class Changer {
     if (this.hasData) this.reportData();
     const { clock, driver } = this.fleet.root;
     const findConversions = async (state: Parameters<typeof reconvertShop>[0]) =>
-      [reconvertShop(state)].filter((one) => one !== null);
+      new Map(
+        [reconvertShop(state)].flatMap((one) =>
+          one ? [['shop', this.canConvert ? one : null]] : [],
+        ),
+      );
     const components = { clock, driver: must(driver, 'a driver'), hooks: [{ findConversions }] };
     return new ChangeChecker({ ...components, isReserveLow: () => false, cipher: () => null });
   }
@@ -59,9 +64,13 @@ class Changer {
 
   /** `meanwhile` runs after the leader's checks, and before the change is committed. */
   submit(parts: ClientRequest[], query: Query = {}, meanwhile?: () => Promise<unknown>) {
-    return this.#checker.submit({ parts, accepted: [], ...query }, async (change: ApplyChange) => {
+    return this.#checker.submit({ parts, accepted: [], ...query }, async (change) => {
       await meanwhile?.();
-      return this.fleet.world.submit(this.fleet.root, change);
+      const answer = must(this.fleet.root.driver, 'a driver').submit(change, undefined, {
+        name: 'ann',
+      });
+      await this.fleet.run(1);
+      return answer;
     });
   }
 
@@ -120,6 +129,7 @@ describe('consent', async () => {
       ['stop:shop@upstairs'],
     ],
     ['a fixed count', shop({}, { replicas: 1 }), [`stop:shop@${ALL}`]],
+    ['as many replicas as sites', shop({}, { replicas: 3 }), [`stop:shop@${ALL}`]],
     ['no replicas of a member', shop({ till: { replicas: 0 } }), [`stop:shop-till@${ALL}`]],
     ['no members', shop({ db: null, till: null }), [`stop:shop@${ALL}`]],
     ['a removed database', shop({ db: null }), [`data:shop-db/data@${ALL}`]],
@@ -180,10 +190,28 @@ test('rollbacks, pins and unpins ask before they leave data behind', async () =>
   expect(await changer.harms(pin)).toEqual(['data:shop-till/logs@ulm']);
   await changer.apply([{ ...pin, version: 2 }]);
   expect(await changer.harms(shop())).toEqual(['data:shop-till/logs@graz']);
+  expect(await changer.harms(shop({ db: { backup: 'none' } }))).toContain(
+    'backup:shop-db/data@graz+ulm',
+  );
   await changer.apply([shop()], { accepted: ['data:shop-till/logs'] });
   expect(await changer.harms({ type: 'unpinSite', ...SHOP, site: 'ulm' })).toEqual([
     'data:shop-till/logs@ulm',
   ]);
+});
+
+test('only a region knows which of its sites a narrower placement stops', async () => {
+  const changer = await Changer.start(['south/ulm', 'south/upstairs']);
+  const narrower = shop({}, { placement: { labels: { floor: '0' } } });
+  expect(await changer.harms(narrower)).toEqual(['unchecked:shop@south/ulm+south/upstairs']);
+  await changer.apply([narrower], { accepted: ['unchecked:shop'] });
+  expect(await changer.harms(shop())).toEqual([]);
+});
+
+test('consent also holds for what the log sees of a narrower placement', async () => {
+  const changer = await Changer.start();
+  const both = shop({ db: { backup: 'none' } }, { placement: { labels: { floor: '0' } } });
+  await changer.apply([both], { accepted: await changer.harms(both) });
+  expect(changer.fleet.running()).toBe('graz:11 ulm:11');
 });
 
 test('the label of a node cannot stop its services without consent', async () => {
@@ -233,6 +261,8 @@ test('the labels and values of a per-site project count, also below a region', a
     [],
     ['south/graz stay', 'ulm restart'],
   ]);
+  changer.canConvert = false;
+  expect(await changer.harms(site('ulm', live, { A: '1' }))).toEqual(['unchecked:shop@ulm']);
 });
 
 describe('a file', () => {

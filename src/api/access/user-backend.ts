@@ -11,8 +11,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
+import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
 import { isDeclaring } from '../../changes/core/change.ts';
-import type { ChangeQuery, PreviewedChange } from '../../changes/node/change-checker.ts';
 import { ownerKeyOf } from '../../core/access/access-index.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
@@ -382,7 +382,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   #withConsent({ accepted = [], ...query }: UserChange): ChangeQuery {
-    return { ...query, accepted: [...accepted, ...this.#init.accepted()] };
+    const rights = limitedRightsOf(this.principal);
+    return { ...query, rights, accepted: [...accepted, ...this.#init.accepted()] };
   }
 
   async #submit(

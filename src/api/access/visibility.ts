@@ -66,8 +66,9 @@ export function visibleRefusal(principal: Principal, refusal: RequestRefusal): R
 
 /** The labels of a node can stop the services of any namespace. */
 function visibleHarm(principal: Principal, harm: ErrorDetail): ErrorDetail {
-  const [, subject = ''] = harm.field.split(/[:/@]/);
-  if (isAllowed(principal, 'services.read', scopeOfName(subject))) return harm;
+  const subject = harm.field.slice(harm.field.indexOf(':') + 1, harm.field.lastIndexOf('@'));
+  const scope = subject.includes('/') ? scopeOfVolume(subject) : scopeOfName(subject);
+  if (isAllowed(principal, 'services.read', scope)) return harm;
   return { field: hideCode(harm.field), message: 'This harms a service that you may not read.' };
 }
 

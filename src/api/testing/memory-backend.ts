@@ -2,7 +2,7 @@
 
 import type { Duplex, Readable } from 'node:stream';
 import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
-import type { ChangeQuery, PreviewedChange } from '../../changes/node/change-checker.ts';
+import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';

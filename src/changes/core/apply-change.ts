@@ -7,15 +7,15 @@
  *  - changes/checked-at-commit: A change does no harm that its sender has not accepted, and replaces
  *    no resource that has changed since its preview.
  */
+
 import { must } from '../../core/base/assert.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { textHash } from '../../core/base/text-hash.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
 import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { historyOf } from '../../services/applications/core/records.ts';
-import type { ApplyChange } from './change.ts';
 import { refuseHarms } from './consent.ts';
 import { findHarms } from './harms.ts';
 
@@ -63,9 +63,6 @@ export function applyChange(
     if (!tried.every(({ ok }) => ok)) return answerOf(tried);
   }
   const results = parts.map((part) => applyPart(state, part));
-  if (results.some(hasChanged)) {
-    for (const conversion of conversions) applyPart(state, conversion);
-    state.changeCount += 1;
-  }
+  if (results.some(hasChanged)) for (const one of conversions) applyPart(state, one);
   return answerOf(results);
 }

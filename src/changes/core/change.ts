@@ -1,20 +1,27 @@
 /** A change: the requests that a person has sent together, with what that person has agreed to. */
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { SenderRights } from '../../core/access/principal.ts';
+import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
+import type { ViewContext } from '../../core/orchestrator/views/views.ts';
+import type { SiteEffect } from './effects.ts';
+import type { ChangePreview } from './schema.ts';
 
-export interface ApplyChange {
-  readonly type: 'applyChange';
-  /** Applied in this order, all or none. */
-  readonly parts: readonly ClientRequest[];
-  /** The conversions of per-site projects that the parts make necessary. Each may be outdated. */
-  readonly conversions?: readonly ClientRequest[] | undefined;
-  /** The services that a Compose file still has, in a profile that is not active. */
-  readonly inactive?: readonly string[] | undefined;
-  /** The sites of each harm that the sender has accepted, by the name of the harm. */
-  readonly accepted?: readonly { readonly name: string; readonly sites: string[] }[] | undefined;
-  /** The `basisOf` the parts when they were previewed. */
-  readonly basis?: string | undefined;
-  /** The state's `changeCount` at which the leader has found that all parts succeed. */
-  readonly triedAt?: number | undefined;
+export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'parts'> {
+  /** The harms that the sender has named. */
+  readonly accepted: readonly string[];
+  /** The volumes that the manifests call renamed. Those that already are need no request. */
+  readonly renames?: readonly { readonly from: string; readonly to: string }[];
+  /** Undefined for an administrator. */
+  readonly rights?: SenderRights | undefined;
+  /** Shows the orchestrator as each part finds it. */
+  readonly beforePart?: (at: number, context: ViewContext) => void;
+}
+
+export interface PreviewedChange extends Omit<ChangePreview, 'effects'> {
+  readonly results: readonly RequestResult[];
+  readonly effects: readonly SiteEffect[];
+  /** The keys of the services that each part concerns. */
+  readonly services: readonly ReadonlySet<string>[];
 }
 
 /** The header in which a repeated request names the harms that it accepts. */
@@ -33,7 +40,7 @@ const DECLARING: ReadonlySet<ClientRequest['type']> = new Set([
   'unpinSite',
 ]);
 
-/** Whether the request can do more to a site than it says, so that it has to be part of a change. */
+/** Whether the request can do more to a site than it says, and so must be part of a change. */
 export function isDeclaring({ type }: ClientRequest): boolean {
   return DECLARING.has(type);
 }

@@ -5,10 +5,8 @@ import { changedContents, isSameProcess } from '../../core/model/spec/spec-chang
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { currentSpecOf, isColocated } from '../../services/applications/core/members.ts';
-import { storedStatusOf } from '../../services/sites/core/site-index.ts';
 import {
   changeAtChild,
-  pathOfChild,
   problemAtSite,
   specForChild,
 } from '../../services/values/core/child-specs.ts';
@@ -17,6 +15,7 @@ import {
   findPlacementTest,
   isWantedAt,
   listSiteInstances,
+  listSitesAt,
   withOwnPatches,
 } from './next-services.ts';
 import type { ServiceAction } from './schema.ts';
@@ -57,13 +56,9 @@ export function findEffects(
     return [...effects, { service, action: surplus > 0 ? 'stop' : 'start', site: null }];
   }
   const running = new Set(instances.map(({ site }) => site));
-  const open = [...(placesOf?.(service, spec) ?? [])].flatMap(([place, need]) => {
-    const top = pathOfChild(state, place);
-    const below = state
-      .sitesAt(top)
-      .flatMap(({ name }) => (storedStatusOf(state, name) ? name : []));
-    return need === 'open' ? [top, ...below] : [];
-  });
+  const open = [...(placesOf?.(service, spec) ?? [])].flatMap(([place, need]) =>
+    need === 'open' ? listSitesAt(state, place) : [],
+  );
   const starts = [...new Set(open)].filter(
     (site) => !running.has(site) && isWantedAt(wanted, site) && problemAtSite(spec, site) === null,
   );

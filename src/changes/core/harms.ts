@@ -1,20 +1,25 @@
 /**
- * Finds what a change would do that nobody may have meant: stop an application at a site, leave its
+ * Finds what a change may do by mistake: stop an application at a site, leave its
  * data behind, or end its backups. Only the outcome counts, whichever request leads to it.
  */
+import { isEqual } from '../../core/base/equal.ts';
 import { namespaceOf, shortName } from '../../core/base/namespaces.ts';
+import type { BackupOrder } from '../../core/model/messages/backup-orders.ts';
+import type { ApplyChange } from '../../core/model/requests.ts';
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { readPatch, withPatch } from '../../core/model/spec/site-table-schema.ts';
+import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import type { DataUser } from '../../data/core/application-data.ts';
+import { type DataUser, foldersWrittenBy } from '../../data/core/application-data.ts';
 import { backupOrderAt } from '../../data/core/backup-orders.ts';
 import { findExemption, readBackupOrder } from '../../data/core/backup-settings.ts';
-import type { DataRecord } from '../../data/core/data-table.ts';
 import { ownerOfService } from '../../data/core/volumes.ts';
 import { keyOfSubject, servicesOf } from '../../releases/core/history.ts';
 import { currentSpecOf } from '../../services/applications/core/members.ts';
+import { findStaleSites } from '../../services/applications/core/site-conversions.ts';
 import { pathOfChild } from '../../services/values/core/child-specs.ts';
-import type { ApplyChange } from './change.ts';
 import { explainLostData, findDataBeside, isKept, type Renames } from './lost-data.ts';
 import {
   type FindPlaces,
@@ -23,6 +28,7 @@ import {
   isWantedAt,
   listCurrent,
   listSiteInstances,
+  listSitesAt,
   type NextRelease,
   type PatchedSpec,
   type SiteInstance,
@@ -30,12 +36,14 @@ import {
 } from './next-services.ts';
 
 export interface Harm {
-  /** `stop:shop`, `data:shop/data` or `backup:shop/data`. */
+  /** `stop:shop`, `data:shop/data`, `backup:shop/data`, or `unchecked:shop`. */
   readonly name: string;
   /** What would happen, as a sentence. For a stop, only its cause, if that is not obvious. */
   readonly text: string;
   readonly sites: string[];
 }
+
+type Placement = ServiceSpec['placement'];
 
 interface Finding {
   readonly name: string;
@@ -58,6 +66,7 @@ export function findHarms(
     return [
       ...stops,
       ...findDataHarms(state, release, { isDeclared, leaving, renames }),
+      ...(placesOf ? findUnknownPlaces(state, release) : []),
       ...findEmptyStarts(state, release, renames),
     ];
   });
@@ -70,7 +79,7 @@ export function findHarms(
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The instances of the release's services that it can change, each with what is wanted there now. */
+/** The instances that the release can change, each with what is wanted there now. */
 function listAffected(state: OrchestratorState, { site, subject }: NextRelease) {
   return servicesOf(state, subject).map((service) => {
     const current = withOwnPatches(currentSpecOf(service));
@@ -104,7 +113,7 @@ function findStops(
     const kept = new Set(instances.filter(stays).map(({ site }) => site));
     const count = next?.spec.replicas;
     const isShort =
-      typeof count === 'number' && isForEachPlace(currentSpecOf(service)) && count < kept.size;
+      typeof count === 'number' && count > 0 && isForEachPlace(currentSpecOf(service));
     const isRemoved =
       (!next || !!next.spec.application?.isAbsent) && !inactive.includes(service.key);
     const cause = isShort
@@ -154,8 +163,33 @@ function findDataHarms(
       one.spec.application?.isAbsent ? [] : { owner: ownerOf(key), spec: specAt(one, site) },
     );
   const nextBySite = new Map<string, DataUser[]>();
-  const orders = new Map<string, ReturnType<typeof readBackupOrder>>();
-  return listAffected(state, release).flatMap(({ instances, service }) => {
+  const orders = new Map<string, BackupOrder>();
+  const findEndedBackups = (service: ServiceRecord) => {
+    const next = release.members.get(service.key);
+    const user = next && { owner: ownerOfService(service), spec: next.spec };
+    const names = user
+      ? [...foldersWrittenBy([user]).volumes, `${user.owner}/${HOST_FOLDERS}`]
+      : [];
+    // The policy also reaches pinned sites, and data without an instance.
+    return names
+      .flatMap((name) => state.volumes.named(name))
+      .filter(isKept)
+      .flatMap((record) =>
+        listSitesAt(state, record.child).flatMap((site) => {
+          if (leaving.has(site) || !release.isSelected(site)) return [];
+          const order = orders.getOrInsertComputed(site, () => readBackupOrder(usersAt(site)));
+          if (!findExemption(order, record) || findExemption(backupOrderAt(service, site), record))
+            return [];
+          return {
+            name: `backup:${record.name}`,
+            text: `The backups of ${record.name} would end.`,
+            site,
+          };
+        }),
+      );
+  };
+  const ended = isDeclared ? servicesOf(state, release.subject).flatMap(findEndedBackups) : [];
+  const lost = listAffected(state, release).flatMap(({ instances, service }) => {
     const next = release.members.get(service.key);
     return instances.flatMap(({ before, child, site }) => {
       const records = state.volumes.recordsAt(child).filter(isKept);
@@ -169,20 +203,54 @@ function findDataHarms(
         spec: isKnown ? specAt(before, site) : before.spec,
       };
       const users = nextBySite.getOrInsertComputed(site, usersAt);
-      const { lost, used } = explainLostData(old, users, records, renames);
-      const order = () => orders.getOrInsertComputed(site, () => readBackupOrder(users));
-      const isEnded = (one: DataRecord) =>
-        findExemption(order(), one) && !findExemption(backupOrderAt(service, site), one);
-      return [
-        ...lost.map(({ record, text }) => ({ name: `data:${record.name}`, text, site })),
-        ...(isDeclared ? used.filter(isEnded) : []).map(({ name }) => ({
-          name: `backup:${name}`,
-          text: `The backups of ${name} would end.`,
-          site,
-        })),
-      ];
+      return explainLostData(old, users, records, renames).map(({ record, text }) => ({
+        name: `data:${record.name}`,
+        text,
+        site,
+      }));
     });
   });
+  return [...lost, ...ended];
+}
+
+/** Only a region knows the nodes of its sites, so any narrower `placement` may stop one. */
+function findUnknownPlaces(state: OrchestratorState, release: NextRelease): Finding[] {
+  const name = keyOfSubject(release.subject);
+  const text = `The new placement may stop ${name}; only the region knows the nodes there.`;
+  return servicesOf(state, release.subject).flatMap((service) => {
+    const [old, next] = [currentSpecOf(service), release.members.get(service.key)?.spec];
+    if (!next || !isNarrower(old.placement, next.placement)) return [];
+    return listSiteInstances(state, service).flatMap(({ isPinned, site }) =>
+      site.includes('/') && !isPinned && release.isSelected(site)
+        ? { name: `unchecked:${name}`, text, site }
+        : [],
+    );
+  });
+}
+
+function isNarrower(old: Placement, { architecture, labels, near, policy, ...rest }: Placement) {
+  const isNew =
+    (before: object) =>
+    ([key, value]: [string, unknown]) =>
+      value !== undefined && !isEqual(Reflect.get(before, key), value);
+  const keepsAll =
+    old.architecture.length > 0 && old.architecture.every((one) => architecture.includes(one));
+  return (
+    (architecture.length > 0 && !keepsAll) ||
+    Object.entries(labels).some(isNew(old.labels)) ||
+    Object.entries(rest).some(isNew(old))
+  );
+}
+
+/** For a project whose conversion has failed, in the copy that has the new values. */
+export function describeUnconverted(copy: OrchestratorState, name: string): Harm[] {
+  const running = copy.servicesOfApplication(name).flatMap((one) => listSiteInstances(copy, one));
+  const paths = new Set(running.map(({ site }) => site));
+  const sites = findStaleSites(copy, name).flatMap((one) =>
+    paths.has(one) ? one || copy.name : [],
+  );
+  const text = `${name} cannot be converted now, so the effect on its data is unknown.`;
+  return sites.length > 0 ? [{ name: `unchecked:${name}`, text, sites }] : [];
 }
 
 /** Most conversions change only variables, so the sites can share one spec. */

@@ -23,12 +23,12 @@ const RECORDS = [
   { name: 'shop/wal' },
   { name: 'db/host-folders', folders: ['/srv/pg'] },
   { name: 'db/image-volumes', paths: ['/cache'] },
-] as DataRecord[];
+] as unknown as DataRecord[];
 
 const DB = ['data:/pg/data', 'wal:/wal'];
 
 function lose(before: string[], ...next: ReturnType<typeof user>[]) {
-  const { lost } = explainLostData(user('db', ...before), next, RECORDS, new Map());
+  const lost = explainLostData(user('db', ...before), next, RECORDS, new Map());
   return lost.map(({ text }) => text).join(' ');
 }
 
@@ -74,5 +74,5 @@ test('another member can take over from a removed one, but not from one that sta
 test('a renamed volume keeps its data', () => {
   const next = [user('db', 'pgdata:/pg')];
   const renames = new Map([['shop/data', 'shop/pgdata']]);
-  expect(explainLostData(user('db', 'data:/pg'), next, RECORDS, renames).lost).toEqual([]);
+  expect(explainLostData(user('db', 'data:/pg'), next, RECORDS, renames)).toEqual([]);
 });

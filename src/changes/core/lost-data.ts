@@ -31,7 +31,7 @@ interface Mount {
   readonly takesImageData?: boolean;
 }
 
-/** Whether the record stands for data that exists, and that nobody has given up. */
+/** Whether the record stands for data that exists, and that no person has given up. */
 export function isKept(record: DataRecord): boolean {
   const { isAbandoned, isDeleting, isDisposable, state } = record;
   const isGivenUp = isAbandoned || isDeleting || isDisposable || state === 'lost';
@@ -84,24 +84,24 @@ function isSameData(record: DataRecord, data: string | undefined, renames: Renam
 }
 
 /**
- * The records that the service `old` writes to, and those among them that it would no longer find
- * where it left them. If it is removed, any of the `next` members may take its place.
+ * The data that the service `old` writes to, and would no longer find where it left it. If the
+ * service is removed, any of the `next` members may take its place.
  */
 export function explainLostData(
   old: DataUser,
   next: readonly DataUser[],
   records: readonly DataRecord[],
   renames: Renames,
-): { readonly used: DataRecord[]; readonly lost: LostData[] } {
+): LostData[] {
   const own = next.filter(({ owner }) => owner === old.owner);
   const successors = own.length > 0 ? own : next;
   const before = listMounts(old);
-  const lost: LostData[] = [];
-  const used = records.filter((record) => {
+  return records.flatMap((record) => {
     const isInImage = record.name === `${old.owner}/${IMAGE_VOLUMES}`;
     const roots = isInImage
       ? (record.paths ?? []).filter((path) => !resolvePath(before, path))
       : before.flatMap((one) => (one.data === keyOfData(record) && !one.readOnly ? one.path : []));
+    if (roots.length === 0) return [];
     // A new read-only mount inside the data is usually a config file.
     const findGap = (successor: DataUser) => {
       const after = listMounts(successor);
@@ -123,10 +123,8 @@ export function explainLostData(
     };
     const gaps = successors.map(findGap);
     const path = successors.length === 0 ? roots[0] : gaps.every(Boolean) && gaps[0];
-    if (path) lost.push({ record, text: describeLoss(record, path, old, successors, records) });
-    return roots.length > 0;
+    return path ? { record, text: describeLoss(record, path, old, successors, records) } : [];
   });
-  return { used, lost };
 }
 
 function describeLoss(
@@ -148,7 +146,7 @@ function describeEmptyStart(volume: string, { folders, name }: DataRecord): stri
   return `The volume ${volume} would start empty; the data stays in ${folders?.[0] ?? name}.`;
 }
 
-/** The data that a service's new storage could be meant to be: unmounted data, or that of `twin`. */
+/** The data that new storage could be meant to be: unmounted data, or that of `twin`. */
 export function findDataBeside(
   state: OrchestratorState,
   next: DataUser,

@@ -1,7 +1,7 @@
 /** What the sites would be asked to run after a change, worked out without applying it. */
 
 import type { StoredProject } from '../../core/model/application-requests.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
 import { isAbsent } from '../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
@@ -25,7 +25,6 @@ import { parentPath, rowOfSite } from '../../services/values/core/site-table.ts'
 import { findPinRollbacks } from '../../services/waves/core/pins.ts';
 import { RolloutTable, subjectOfRollout } from '../../services/waves/core/records.ts';
 import { findStartingRequests } from '../../services/waves/core/requests.ts';
-import type { ApplyChange } from './change.ts';
 
 /** Only a leader knows the labels of nodes. The state machine passes null. */
 export type FindPlaces = ((service: string, spec: ServiceSpec) => Places) | null;
@@ -168,6 +167,15 @@ export interface SiteInstance {
   readonly isPinned: boolean;
 }
 
+/** The path of the child, followed by those of the declared sites that have joined below it. */
+export function listSitesAt(state: OrchestratorState, child: string): string[] {
+  const top = pathOfChild(state, child);
+  const below = state
+    .sitesAt(top)
+    .filter(({ name }) => name !== top && storedStatusOf(state, name));
+  return [top, ...below.map(({ name }) => name)];
+}
+
 export function listSiteInstances(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -177,12 +185,8 @@ export function listSiteInstances(
   return state.instancesOf(service.key).flatMap((instance) => {
     const { child, isStaging, leaving } = instance;
     if (child === null || leaving !== null || isStaging) return [];
-    const top = pathOfChild(state, child);
-    const isEverywhere = top !== '' && isForEachPlace(state.specOf(instance));
-    const below = (isEverywhere ? state.sitesAt(top) : []).flatMap(({ name }) =>
-      name !== top && storedStatusOf(state, name) ? name : [],
-    );
-    return [top, ...below].map((site) => {
+    const sites = listSitesAt(state, child);
+    return (isForEachPlace(state.specOf(instance)) ? sites : sites.slice(0, 1)).map((site) => {
       const isPinned = pinned.has(site || state.name) || pinned.has(parentPath(site));
       return { instance, child, site, isPinned };
     });

@@ -6,40 +6,25 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { must } from '../../core/base/assert.ts';
 import { refused } from '../../core/base/result.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { childView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { childView } from '../../core/orchestrator/views/views.ts';
 import {
   RequestChecker,
   type RequestCheckerComponents,
 } from '../../drivers/orchestrator/request-checker.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { answerOf, basisOf, NOT_TRIED } from '../core/apply-change.ts';
-import type { ApplyChange } from '../core/change.ts';
+import type { ChangeQuery, PreviewedChange } from '../core/change.ts';
 import { describeHarm, isAccepted, refuseHarms } from '../core/consent.ts';
 import { findEffects, type SiteEffect } from '../core/effects.ts';
-import { findHarms } from '../core/harms.ts';
+import { describeUnconverted, findHarms, type Harm } from '../core/harms.ts';
 import { isKept } from '../core/lost-data.ts';
-import type { ChangePreview } from '../core/schema.ts';
 
-export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'parts'> {
-  /** The harms that the sender has named. */
-  readonly accepted: readonly string[];
-  /** The volumes that the manifests call renamed. Those that already are need no request. */
-  readonly renames?: readonly { readonly from: string; readonly to: string }[];
-  /** Shows the orchestrator as each part finds it. */
-  readonly beforePart?: (at: number, context: ViewContext) => void;
-}
-
-export interface PreviewedChange extends Omit<ChangePreview, 'effects'> {
-  readonly results: readonly RequestResult[];
-  readonly effects: readonly SiteEffect[];
-  /** The keys of the services that each part concerns. */
-  readonly services: readonly ReadonlySet<string>[];
-}
+type ChangeCheckerComponents = Omit<RequestCheckerComponents, 'children'>;
 
 interface Trial {
   /** The copy with the change, or the orchestrator itself. */
@@ -47,12 +32,13 @@ interface Trial {
   readonly change: ApplyChange;
   readonly results: readonly RequestResult[];
   readonly services: readonly Set<string>[];
+  readonly unchecked: readonly Harm[];
 }
 
 export class ChangeChecker {
-  readonly #components: Omit<RequestCheckerComponents, 'children'>;
+  readonly #components: ChangeCheckerComponents;
 
-  constructor(components: Omit<RequestCheckerComponents, 'children'>) {
+  constructor(components: ChangeCheckerComponents) {
     this.#components = components;
   }
 
@@ -82,12 +68,16 @@ export class ChangeChecker {
     const harms = this.#findHarms(trial);
     const open = harms.filter((one) => !isAccepted(one, query.accepted));
     if (open.length > 0) return refused(refuseHarms(open));
-    const accepted = harms.map(({ name, sites }) => ({ name, sites }));
+    // The log cannot see placements, so it may find other harms in place of an accepted stop.
+    const { state } = this.#components.driver.core;
+    const logged = harms.length > 0 ? findHarms(state, trial.change, null) : [];
+    const accepted = logged.map(({ name, sites }) => ({ name, sites }));
     return propose({ ...trial.change, ...(accepted.length > 0 && { accepted }) });
   }
 
-  #findHarms({ change, core }: Trial) {
-    return findHarms(this.#components.driver.core.state, change, this.#placesIn(core));
+  #findHarms({ change, core, unchecked }: Trial) {
+    const { state } = this.#components.driver.core;
+    return [...findHarms(state, change, this.#placesIn(core)), ...unchecked];
   }
 
   #placesIn(core: Orchestrator) {
@@ -113,7 +103,7 @@ export class ChangeChecker {
       if (!prepared.ok) return { request: part, services, result: prepared };
       const request = prepared.value;
       if (!isCopied) return { request, services, result: NOT_TRIED };
-      const command = { type: 'request', request } as const;
+      const command = { type: 'request', request, rights: query.rights } as const;
       const { answer, changedServices } = apply(core.state, { command, atMs: clock.nowMs() });
       await nextTurn(); // a large change must not delay heartbeats
       return {
@@ -128,17 +118,20 @@ export class ChangeChecker {
       tried.push(await tryPart(part));
     }
     const conversions: ClientRequest[] = [];
+    const unchecked: Harm[] = [];
     for (const feature of isIndirect && tried.every(({ result }) => result.ok) ? hooks : [])
-      for (const request of (await feature.findConversions?.(core.state)) ?? []) {
-        const conversion = await tryPart(request);
-        if (conversion.result.ok) conversions.push(conversion.request);
+      for (const [name, request] of (await feature.findConversions?.(core.state)) ?? []) {
+        const conversion = request && (await tryPart(request));
+        if (conversion?.result.ok) conversions.push(conversion.request);
+        else unchecked.push(...describeUnconverted(core.state, name));
         for (const one of tried.filter(({ request }) => isSetting(request)))
-          for (const key of conversion.services) one.services.add(key);
+          for (const key of conversion?.services ?? []) one.services.add(key);
       }
     const { basis, inactive } = query;
     const parts = tried.map(({ request }) => request);
     return {
       core,
+      unchecked,
       change: { type: 'applyChange', parts, conversions, inactive, basis, triedAt },
       results: tried.map(({ result }) => result),
       services: tried.map(({ services }) => services),

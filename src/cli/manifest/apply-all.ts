@@ -40,7 +40,7 @@ export async function applyAll(
   return { items: responses.flatMap(({ items }) => items), preview };
 }
 
-/** Sorts the resources so that dependencies come first, even if they end up in different requests. */
+/** Dependencies come first, even if they end up in an earlier request. */
 function splitIntoRequests(resources: readonly Resource[]): Resource[][] {
   const batches: Resource[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

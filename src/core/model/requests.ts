@@ -1,6 +1,5 @@
 /** The requests that change the state of an orchestrator, as its state machine receives them. */
 
-import type { ApplyChange } from '../../changes/core/change.ts';
 import type { FeatureRequest } from '../../features/requests.ts';
 import type { Result } from '../base/result.ts';
 import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
@@ -32,6 +31,23 @@ export interface ResourceRequest {
   readonly folderBytes?: number | undefined;
   /** For a GitSource: the token that it must not outlive. */
   readonly tokenId?: string | undefined;
+}
+
+/** The requests that a person has sent together, with what that person has accepted. */
+export interface ApplyChange {
+  readonly type: 'applyChange';
+  /** Applied in this order, all or none. */
+  readonly parts: readonly ClientRequest[];
+  /** The conversions of per-site projects that the parts make necessary. Each may be outdated. */
+  readonly conversions?: readonly ClientRequest[] | undefined;
+  /** The services that a Compose file still has, in a profile that is not active. */
+  readonly inactive?: readonly string[] | undefined;
+  /** The sites of each harm that the sender has accepted, by the name of the harm. */
+  readonly accepted?: readonly { readonly name: string; readonly sites: string[] }[] | undefined;
+  /** The `basisOf` the parts when they were previewed. */
+  readonly basis?: string | undefined;
+  /** The state's `changeCount` at which the leader has found that all parts succeed. */
+  readonly triedAt?: number | undefined;
 }
 
 export type ClientRequest =

@@ -1,11 +1,8 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
 import type { Duplex, Readable } from 'node:stream';
-import {
-  ChangeChecker,
-  type ChangeQuery,
-  type PreviewedChange,
-} from '../../changes/node/change-checker.ts';
+import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
+import { ChangeChecker } from '../../changes/node/change-checker.ts';
 import type { Identity, Principal, SenderRights } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import type { Result } from '../../core/base/result.ts';
@@ -68,7 +65,7 @@ interface StatusViewComponents {
 }
 
 export interface BackendComponents
-  extends Omit<RequestCheckerComponents, 'children' | 'driver'>,
+  extends Omit<RequestCheckerComponents, 'children' | 'clock' | 'driver'>,
     Pick<AuthenticatorComponents, 'oidcUserOf' | 'verifySiteToken'>,
     InstanceOutputsComponents,
     StatusViewComponents,
@@ -271,12 +268,15 @@ export class OrchestratorBackend {
     return new ChangeChecker(this.#components).preview(query);
   }
 
-  submitChange(
+  async submitChange(
     query: ChangeQuery,
     idempotencyKey?: string,
     sender?: Sender,
     rights?: SenderRights,
   ) {
+    // After its commit, the same change could fail its trial.
+    const known = idempotencyKey && this.#state.remembered.get(idempotencyKey);
+    if (known) return known;
     return new ChangeChecker(this.#components).submit(query, (change) =>
       this.#components.driver.submit(change, idempotencyKey, sender, rights),
     );

@@ -43,8 +43,8 @@ export interface RequestHooks {
     request: ClientRequest,
     context?: PreparationContext,
   ): Promise<Result<ClientRequest, RequestRefusal>>;
-  /** The conversions of per-site projects that are due in a copy of the state. */
-  findConversions?(state: OrchestratorState): Promise<readonly ClientRequest[]>;
+  /** The conversions that are due in a copy of the state, by project. Null if one has failed. */
+  findConversions?(state: OrchestratorState): Promise<ReadonlyMap<string, ClientRequest | null>>;
 }
 
 export interface PreparationContext {
@@ -56,7 +56,7 @@ export interface PreparationContext {
 
 export interface RequestCheckerComponents {
   readonly driver: Pick<OrchestratorDriver, 'core'>;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'elapsedMs' | 'nowMs'>;
   readonly children: () => readonly ChildView[];
   readonly hooks: readonly RequestHooks[];
   /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */

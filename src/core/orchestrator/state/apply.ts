@@ -29,7 +29,7 @@ import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
-import { applyRequest } from '../requests/requests.ts';
+import { applyRequest, definitionOf } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
 import { type AppliedChanges, Changes, type RequestResult } from './changes.ts';
 import { type Command, decodeCommand, isVersionDecision, type LoggedCommand } from './commands.ts';
@@ -176,8 +176,9 @@ function answerRequest(
     return refusal ? refused(refusal) : applyRequest(state, request, atMs, changes);
   };
   const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
-  if (answer.ok && answer.value.effect !== 'unchanged')
-    noteRequest(state, command.request, command.idempotencyKey);
+  if (!answer.ok || answer.value.effect === 'unchanged') return answer;
+  noteRequest(state, command.request, command.idempotencyKey);
+  if (audit && !definitionOf(request).isFrequent) state.changeCount += 1;
   return answer;
 }
 

@@ -127,7 +127,7 @@ export class OrchestratorState {
   lastDatedMs: number | undefined;
   /** The number of the next instance. */
   nextNumber = 1;
-  /** How many changes have been applied, so that a trial can tell whether it is still valid. */
+  /** Counts what users have changed, so that the trial of a change can tell if it still holds. */
   changeCount = 0;
   /** The version of the last desired state received from the parent. */
   upstream: ParentVersion | null = null;

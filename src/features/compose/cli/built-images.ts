@@ -45,7 +45,7 @@ export async function addImages(
     }
     const built = isUnknown
       ? {
-          image: `${BUILT_IMAGE_PREFIX}${build.service}:unknown`,
+          image: `${BUILT_IMAGE_PREFIX}${build.service}:${'0'.repeat(16)}`,
           architecture: deployed?.architecture ?? [],
         }
       : flags.build === false

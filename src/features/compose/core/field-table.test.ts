@@ -18,7 +18,7 @@ const FILES = {
   'a.env': 'A="1"',
   'b.env': 'B=2',
   'sub/.env': 'TAG=3',
-  'one.yaml': 'services: { one: { image: "one:1$B$TAG" }, base: { image: a, user: b } }',
+  'one.yaml': `services: { one: { image: "one:1\${B:-}\${TAG:-}" }, base: { image: a, user: b } }`,
   'two.yaml': 'services: { two: { image: two }, base: { image: a, user: c } }',
 };
 

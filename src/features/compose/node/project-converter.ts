@@ -92,16 +92,17 @@ export class ProjectConverter {
     return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
   }
 
-  /** A project that cannot be converted now is left to the next check. */
-  async convertAll(state: OrchestratorState): Promise<ClientRequest[]> {
-    const requests: ClientRequest[] = [];
-    for (const { name } of listProjects(state).filter((one) => !this.#backOffs.has(one.name))) {
-      const request = await this.convertStale(state, name).catch((error: unknown) => {
-        if (error instanceof CodedError) return null;
-        throw error;
-      });
-      if (request) requests.push(request);
-    }
+  /** Implements `RequestHooks.findConversions`. */
+  async convertAll(state: OrchestratorState): Promise<Map<string, ClientRequest | null>> {
+    const requests = new Map<string, ClientRequest | null>();
+    for (const { name } of listProjects(state))
+      try {
+        const request = this.#backOffs.has(name) ? null : await this.convertStale(state, name);
+        if (request || this.#backOffs.has(name)) requests.set(name, request);
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error;
+        requests.set(name, null);
+      }
     return requests;
   }
 

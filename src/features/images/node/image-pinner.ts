@@ -19,6 +19,7 @@ import type { Resource } from '../../../core/kinds/kind.ts';
 import type { StoreSitePatches } from '../../../core/model/application-requests.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
+import { isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   readPatch,
@@ -207,6 +208,8 @@ export class ImagePinner {
   ) {
     const { driver, resolver } = this.#components;
     const spec = must(users[0], 'a user of the image');
+    if (spec.imageDigest === undefined && isBuiltImage(spec.image) && !isDryRun)
+      throw new CodedError('image_not_found', `${spec.image} has not been pushed`);
     if (spec.imageDigest === undefined) return this.#requireNoKeys(state, namespace, spec);
     const id = { namespace, digest: spec.imageDigest };
     const stored = driver.core.state.part(ImageTable).get(id);

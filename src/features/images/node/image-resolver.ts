@@ -6,6 +6,7 @@ import { listNames } from '../../../core/base/list-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import type { ImagePullPolicy } from '../../../core/model/spec/container.ts';
+import { isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
@@ -78,7 +79,8 @@ export class ImageResolver {
     const isMoving = policy === undefined ? version === 'latest' : policy === 'always';
     // A third party may own the name of a pushed image in a public registry.
     const isCurrent = known && (known.pushedWith || !isMoving);
-    if (isCurrent || policy === 'never' || !registries.allows(host))
+    // A dry run does not push what it builds.
+    if (isCurrent || policy === 'never' || isBuiltImage(name) || !registries.allows(host))
       return { image: known && (await this.complete(known, query)) };
     const pushed = table
       .all(namespace)

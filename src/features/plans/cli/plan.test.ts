@@ -23,17 +23,17 @@ test('a renamed volume fails the plan, unless it is confirmed', async () => {
     return run(words, 'compose.yaml', { name: 'shop', services, volumes: { [volume]: {} } });
   };
   await withVolume('apply', 'data');
-  rig.backend.keptVolumes.push({
-    name: 'shop/data',
-    id: 'used',
-    child: 'n1',
-    instance: null,
-    createdAtMs: 0,
-  });
+  const preview = rig.backend.previewChange.bind(rig.backend);
+  const harms = [{ field: 'data:shop/data@ulm', message: 'The data stays in shop/data.' }];
+  rig.backend.previewChange = async (query) => ({ ...(await preview(query)), harms });
   const { code, stderr, stdout } = await withVolume('plan -o json', 'pgdata');
   expect([code, stderr]).toEqual([1, '']);
   expect(JSON.parse(stdout).failures).toEqual([
-    { name: 'shop', outcome: 'refused', reason: expect.stringContaining('stays in shop/data') },
+    {
+      name: 'data:shop/data@ulm',
+      outcome: 'refused',
+      reason: expect.stringContaining('stays in shop/data'),
+    },
   ]);
   expect((await withVolume('plan --yes', 'pgdata')).code).toBe(0);
 });
