@@ -34,7 +34,6 @@ import {
 import { formatYaml } from './output/document.ts';
 import { type Field, formatFields, formatSectionTable, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
-import { formatTable } from './output/table.ts';
 import { LINE_WIDTH, wrapText } from './output/wrap-text.ts';
 import { printable } from './shell.ts';
 import { isOfService, locateInstance } from './texts/services.ts';
@@ -52,7 +51,7 @@ export async function describeService(
     client.instances(name),
     client.events(),
   ]);
-  const { nowMs } = context;
+  const { lineWidth, nowMs } = context;
   const failed = service.failedUpdate;
   const subjects = events.map(({ subject }) => subject).filter((one) => isOfService(one, service));
   return [
@@ -79,16 +78,20 @@ export async function describeService(
       ? [
           section(
             'Autoscaling',
-            formatScaling(service.spec.autoscale, service.scaling ?? [], nowMs),
+            formatScaling(service.spec.autoscale, service.scaling ?? [], nowMs, lineWidth),
           ),
         ]
       : []),
-    ...(service.openPorts ? [section('Published', openPortTable(service.openPorts))] : []),
+    ...(service.openPorts
+      ? [section('Published', openPortTable(service.openPorts, lineWidth))]
+      : []),
     ...(service.spec.uses.length > 0
-      ? [section('Connections', await connectionTable(client, instances))]
+      ? [section('Connections', await connectionTable(client, instances, lineWidth))]
       : []),
     ...(service.spec.selfOrganising
-      ? userSections(await client.usersOf(name)).map(([title, text]) => section(title, text))
+      ? userSections(await client.usersOf(name), lineWidth).map(([title, text]) =>
+          section(title, text),
+        )
       : []),
     ...instances
       .filter((instance) => instance.refusals.length > 0)
@@ -105,7 +108,10 @@ function instanceTable(instances: readonly InstanceView[], context: CellContext)
     ({ head, wide }) => !wide || (hasVariants && head === 'VARIANT'),
   );
   const narrow = columns.map(({ cell, head, isNeededBy }) => ({ cell, head, isNeededBy }));
-  return formatTable(gridOf(narrow, instances, { ...context, wide: false }));
+  return formatSectionTable(
+    gridOf(narrow, instances, { ...context, wide: false }),
+    context.lineWidth,
+  );
 }
 
 /** Formats the description of a resource whose kind has no format of its own. */
@@ -238,9 +244,9 @@ export async function describeChild(
         ]),
       ),
     ),
-    ...(summary?.devices ? [section('Devices', deviceTable(summary.devices))] : []),
+    ...(summary?.devices ? [section('Devices', deviceTable(summary.devices, context))] : []),
     linkSection(child),
-    ...(usage ? [section('Use', formatUsage(usage))] : []),
+    ...(usage ? [section('Use', formatUsage(usage, context.lineWidth))] : []),
     section('Instances', childInstances(child.instances, here, context)),
     eventSection(events, new Set([`${kind}/${name}`]), context),
   ].join('');
@@ -344,9 +350,12 @@ function resourceFields(kind: ChildKind, summary: Summary): Field[] {
   ];
 }
 
-function deviceTable(devices: readonly DeviceReport[]): string {
+function deviceTable(devices: readonly DeviceReport[], context: CellContext): string {
   const rows = devices.map(({ kind, model, path, user = '' }) => [kind, path, user, model]);
-  return formatTable({ head: ['KIND', 'PATH', 'USED BY', 'MODEL'], rows });
+  return formatSectionTable(
+    { head: ['KIND', 'PATH', 'USED BY', 'MODEL'], rows },
+    context.lineWidth,
+  );
 }
 
 function position(
@@ -373,7 +382,7 @@ function refusals(instance: InstanceView, context: CellContext): string {
   const waits = formatAge(context.nowMs - instance.sinceMs);
   return section(
     `Why ${instance.id} has no node (for ${waits})`,
-    formatTable({ head: ['CANDIDATE', 'PROBLEM', 'DETAIL'], rows }),
+    formatSectionTable({ head: ['CANDIDATE', 'PROBLEM', 'DETAIL'], rows }, context.lineWidth),
   );
 }
 
@@ -387,7 +396,8 @@ export function eventSection(
   const shown = own.slice(-EVENTS_SHOWN);
   const title =
     own.length > shown.length ? `Events (last ${shown.length} of ${own.length})` : 'Events';
-  const grid = gridOf(eventColumns, shown, context);
-  const width = context.lineWidth && Math.min(context.lineWidth, LINE_WIDTH); // like other sections
-  return section(title, formatSectionTable(grid, width));
+  return section(
+    title,
+    formatSectionTable(gridOf(eventColumns, shown, context), context.lineWidth),
+  );
 }

@@ -6,12 +6,12 @@ import {
   type UseFigures,
 } from '../core/model/messages/node-use.ts';
 import { formatAge } from './output/age.ts';
-import { formatTable } from './output/table.ts';
+import { formatSectionTable } from './output/fields.ts';
 
 const READINGS_PER_HOUR = 3_600_000 / READING_MS;
 const READINGS_PER_DIGIT = 3;
 
-export function formatUsage({ use }: NodeUsageView): string {
+export function formatUsage({ use }: NodeUsageView, lineWidth?: number): string {
   if (use === null) return 'not known yet\n';
   const { length } = use.cpu.readings;
   const isLonger = length > READINGS_PER_HOUR;
@@ -23,7 +23,7 @@ export function formatUsage({ use }: NodeUsageView): string {
   });
   const longer = isLonger ? [`MEAN ${time}`, 'P95', 'MAX'] : [];
   const head = ['RESOURCE', 'NOW', 'MEAN 1H', 'P95', 'MAX', ...longer, 'LAST HOUR IN 10%'];
-  return formatTable({ head, rows });
+  return formatSectionTable({ head, rows }, lineWidth);
 }
 
 function cellsOf(figures: UseFigures | null): readonly string[] {

@@ -51,7 +51,7 @@ describe('tables', () => {
       [
         'NAME   STATE       READY   RUNTIME   AGE     REASON',
         'web    RUNNING     2/2     process   3h10m   -',
-        `api    REQUESTED   0/2     process   3h10m   no node has room: ${'x'.repeat(41)}…`,
+        `api    REQUESTED   0/2     process   3h10m   no node has room: ${'x'.repeat(60)}`,
         '',
       ].join('\n'),
     );
@@ -88,16 +88,6 @@ describe('tables', () => {
     expect(await ok('describe instance web-3')).toContain(
       `State:     RUNNING, not ready for 5m\nReason:    ${reason}\n`,
     );
-  });
-
-  it('fit into the terminal, with shorter reasons', async () => {
-    rig.backend.stageInstance(waitingInstance(`${'long-'.repeat(4)}name-1`));
-    const options = { terminal: true, env: { NO_COLOR: '1' } };
-    const { stderr, stdout: table } = await rig.run('get inst', options);
-    expect(stderr).toBe('note: add -o wide to see the full reasons\n');
-    expect(await ok('get inst -o wide', options)).not.toContain('…');
-    expect(Math.max(...table.split('\n').map((line) => line.length))).toBe(100);
-    expect(table).toContain('…\n');
   });
 
   it('of nodes, with a warning for missing ones', async () => {

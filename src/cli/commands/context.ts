@@ -17,6 +17,7 @@ import { HintedError } from '../hinted-error.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatJson } from '../output/json.ts';
 import { formatTable } from '../output/table.ts';
+import { lineWidthOf } from '../output/wrap-text.ts';
 import type { Shell } from '../shell.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -44,14 +45,17 @@ export function register(program: Command, shell: Shell): void {
     else if (output === 'name') shell.stdout.write(rows.map(({ name }) => `${name}\n`).join(''));
     else if (rows.length > 0)
       shell.stdout.write(
-        formatTable({
-          head: ['CURRENT', 'NAME', 'SERVER'],
-          rows: rows.map((row) => [
-            row.current ? '*' : ' ',
-            row.name,
-            whereIs(row) + inNamespace(row.namespace),
-          ]),
-        }),
+        formatTable(
+          {
+            head: ['CURRENT', 'NAME', 'SERVER'],
+            rows: rows.map((row) => [
+              row.current ? '*' : ' ',
+              row.name,
+              whereIs(row) + inNamespace(row.namespace),
+            ]),
+          },
+          lineWidthOf(shell),
+        ),
       );
     else shell.stderr.write(`There are no contexts in ${configPath(shell)}.\n`);
   });

@@ -34,7 +34,7 @@ import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { formatJson } from '../output/json.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
-import { COLUMN_GAP, formatTable, widthsOf, wrapLastColumn } from '../output/table.ts';
+import { formatRows, formatTable, widthsOf } from '../output/table.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
 import { shownServiceName } from '../own-service.ts';
 import { checkReadable } from '../readable-namespaces.ts';
@@ -166,10 +166,7 @@ export async function show(
     entries = entries.slice(0, ROWS_MAX);
   }
   const isSingle = names.length === 1 && !isOfAll;
-  const output = await formatEntries(shell, source, kind, entries, isSingle, flags);
-  shell.stdout.write(output);
-  if (shell.stdout.isTTY && flags.output === 'table' && output.includes('…'))
-    shell.stderr.write('note: add -o wide to see the full reasons\n');
+  shell.stdout.write(await formatEntries(shell, source, kind, entries, isSingle, flags));
   const listNote = findListNote(kind, client.transport.program);
   const listed = listNote ? `${resourceKind(kind).kind} resources` : pluralOf(kind);
   if (entries.length === 0 && isTable(flags.output))
@@ -297,37 +294,13 @@ async function formatEntries(
     return formatYamlDocuments(entries.map((entry) => entry.document()));
   }
   if (entries.length === 0) return '';
-  const context = fittingContext(shell, source, entries, output);
-  const grid = gridOfEntries(source, entries, context);
-  return formatList(kind === 'event' ? wrapLastColumn(grid, context.lineWidth) : grid, headers);
-}
-
-/** On a terminal, truncates the reasons in the last column so that each row fits on one line. */
-function fittingContext(
-  shell: Shell,
-  source: ViewSource,
-  entries: readonly ViewEntry[],
-  output: OutputFormat,
-): CellContext {
   const context = { ...cellContext(shell, output), optionalHeads: headsNeededBy(entries) };
-  const { isTTY, columns } = shell.stdout;
-  if (!isTTY || columns === undefined) return context;
-  const widths = widthsOf(gridOfEntries(source, entries, context));
-  const tableWidth = widths.reduce((sum, width) => sum + width + COLUMN_GAP, -COLUMN_GAP);
-  if (tableWidth <= columns) return context;
-  const reasonLength = (widths.at(-1) ?? 0) - (tableWidth - columns);
-  return { ...context, reasonLength: Math.max(REASON_LENGTH_MIN, reasonLength) };
+  const { head, rows } = gridOfEntries(source, entries, context);
+  return formatTable({ head: headers === false ? [] : head, rows }, context.lineWidth);
 }
 
 function headsNeededBy(entries: Iterable<ViewEntry>): ReadonlySet<string> {
   return new Set([...entries].flatMap(({ neededHeads }) => neededHeads));
-}
-
-/** Reasons are never truncated below this length, because they would become useless. */
-const REASON_LENGTH_MIN = 20;
-
-function formatList(grid: Grid, hasHead = true): string {
-  return formatTable(grid, hasHead ? [] : widthsOf({ head: [], rows: grid.rows }));
 }
 
 function gridOfEntries(
@@ -355,22 +328,19 @@ async function watch(
   if (source.watchKind === null)
     throw new CodedError('invalid_request', `${kind}s cannot be watched; omit -w`);
   const known = new Map<string, ViewEntry>();
-  let widths: number[] | null = null;
+  let table: ((rows: Grid['rows']) => string) | null = null;
   let optionalHeads: ReadonlySet<string> = new Set();
-  const lineWidth = kind === 'event' ? lineWidthOf(shell) : undefined;
-  const formatRows = (rows: Grid['rows'], used: readonly number[]) =>
-    formatTable(wrapLastColumn({ head: [], rows }, lineWidth, 0, used), used);
   const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
     if (message.kind === 'synced') optionalHeads = headsNeededBy(known.values());
     const context = { ...cellContext(shell, output), optionalHeads };
     if (message.kind === 'synced') {
-      const grid = gridOfEntries(source, [...known.values()], context);
-      widths = widthsOf(grid);
+      const { head, rows } = gridOfEntries(source, [...known.values()], context);
       // Reserve space for the longest state, so that later rows do not shift the columns.
-      if (kind === 'instance') widths[stateColumn] = INSTANCE_STATE_WIDTH;
-      const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
-      if (isTable(output)) shell.stdout.write(rows.length > 0 ? formatRows(rows, widths) : '');
+      const widths =
+        kind === 'instance' ? head.map((one) => (one === 'STATE' ? STATE_WIDTH : 0)) : [];
+      table = growingTable(headers === false ? [] : head, widths, context.lineWidth);
+      if (isTable(output)) shell.stdout.write(table(rows));
       else
         for (const entry of known.values())
           shell.stdout.write(await formatChange(kind, entry, output));
@@ -383,7 +353,7 @@ async function watch(
     if (!entry || !matches(entry)) continue;
     if (change.entry) known.set(change.name, entry);
     else known.delete(change.name);
-    if (widths === null) continue;
+    if (table === null) continue;
     if (!isTable(output)) {
       if (change.entry) shell.stdout.write(await formatChange(kind, entry, output));
       continue;
@@ -392,16 +362,25 @@ async function watch(
     const cells = change.entry
       ? row
       : row.map((cell, index) => (index === stateColumn ? 'GONE' : cell));
-    // A longer cell widens its column for all later rows.
-    const own = widthsOf({ head: [], rows: [cells] });
-    widths = widths.map((width, index) => Math.max(width, own[index] ?? 0));
-    shell.stdout.write(formatRows([cells], widths));
+    shell.stdout.write(table([cells]));
   }
+}
+
+/** A longer cell widens its column for all later rows. The head is repeated if a column moves. */
+function growingTable(head: Grid['head'], reserved: readonly number[], lineWidth?: number) {
+  let [widths, shown] = [reserved, ''];
+  return (rows: Grid['rows']): string => {
+    widths = widthsOf(rows, widths);
+    const [first = '', ...rest] = formatRows({ head, rows }, lineWidth, widths);
+    const isNew = first.replaceAll(' ', '') !== shown;
+    shown = first.replaceAll(' ', '');
+    return (isNew ? first : '') + rest.join('');
+  };
 }
 
 /** A deleted entry shows GONE in the second column. */
 const STATE_COLUMN = 1;
-const INSTANCE_STATE_WIDTH = Math.max(...INSTANCE_STATES.map(({ length }) => length));
+const STATE_WIDTH = Math.max(...INSTANCE_STATES.map(({ length }) => length));
 
 async function formatChange(
   kind: KindName,

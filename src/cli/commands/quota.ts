@@ -14,6 +14,7 @@ import { withClient } from '../connect.ts';
 import { refuse } from '../manifest/apply-all.ts';
 import { addExamples } from '../options.ts';
 import { formatTable } from '../output/table.ts';
+import { lineWidthOf } from '../output/wrap-text.ts';
 import { printable, type Shell } from '../shell.ts';
 
 const NAMES: readonly string[] = [...QUOTA_RESOURCES, 'rate', 'burst'];
@@ -59,7 +60,7 @@ export function register(program: Command, shell: Shell): void {
         const warning = results[0]?.warning;
         if (warning) shell.stderr.write(`warning: namespace/${name}: ${printable(warning)}\n`);
       }
-      shell.stdout.write(formatUse(await read()));
+      shell.stdout.write(formatUse(await read(), shell));
     });
   });
 }
@@ -91,7 +92,7 @@ function withAmounts(spec: NamespaceSpec, amounts: ReadonlyMap<string, unknown>)
   };
 }
 
-function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView): string {
+function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView, shell: Shell): string {
   const rows = QUOTA_RESOURCES.map((resource) => {
     const most = quota?.[resource];
     const limit = most === undefined ? 'none' : formatQuotaAmount(resource, most);
@@ -99,5 +100,5 @@ function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView): string {
   });
   if (rateLimit) rows.push(['rate', '', `${rateLimit.requestsPerSecond} per second`]);
   if (rateLimit?.burst) rows.push(['burst', '', String(rateLimit.burst)]);
-  return formatTable({ head: ['RESOURCE', 'USED', 'LIMIT'], rows });
+  return formatTable({ head: ['RESOURCE', 'USED', 'LIMIT'], rows }, lineWidthOf(shell));
 }

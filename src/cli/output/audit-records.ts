@@ -37,6 +37,7 @@ export function formatAuditVerdict(
   const { paint } = context;
   if (problem !== null) return `${paint.bad('not verified')}: ${printable(problem)}\n`;
   const count = chains.reduce((sum, { records }) => sum + records, 0);
-  const table = count === 0 ? '' : formatTable(gridOf(chainColumns, chains, context));
+  const table =
+    count === 0 ? '' : formatTable(gridOf(chainColumns, chains, context), context.lineWidth);
   return `${paint.good('verified')}: ${count} ${count === 1 ? 'record' : 'records'}\n${table}`;
 }

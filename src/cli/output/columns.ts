@@ -1,7 +1,4 @@
-/**
- * The columns of all tables. `wide` columns need `-o wide`; a table without them fits into 80
- * characters.
- */
+/** The columns of all tables. `wide` columns need `-o wide`. */
 
 import { wordForUsers } from '../../core/base/site-word.ts';
 import {
@@ -32,10 +29,8 @@ export interface CellContext {
   readonly nowMs: number;
   readonly paint: Painter;
   readonly wide: boolean;
-  /** Where long text wraps. Set only for a terminal, so that `grep` finds a whole message. */
+  /** The width of the terminal. Absent for a pipe, so that `grep` finds a whole row. */
   readonly lineWidth?: number | undefined;
-  /** The length at which a narrow table truncates a reason. */
-  readonly reasonLength?: number;
   /** The heads of the optional columns to show. Defaults to the columns that the rows need. */
   readonly optionalHeads?: ReadonlySet<string>;
   /** The path of the site that returned the row, in a list of all sites. */
@@ -59,15 +54,8 @@ function toned(state: string): Toned {
   return { text: state, tone: toneOf(state) };
 }
 
-/**
- * The length at which narrow tables truncate a reason by default. `-o wide` and `describe` show all
- * of it.
- */
-const REASON_SHOWN = 60;
-
-function reason(text: string, { wide, reasonLength = REASON_SHOWN }: CellContext): string {
-  const line = text.replace(/\s+/g, ' ').trim();
-  return wide || line.length <= reasonLength ? line : `${line.slice(0, reasonLength - 1)}…`;
+function onOneLine(text: string): string {
+  return text.replace(/\s+/g, ' ').trim();
 }
 
 const age = (sinceMs: number, { nowMs }: CellContext) => formatAge(nowMs - sinceMs);
@@ -89,7 +77,7 @@ export function toColumn<V>({ head, wide, isNeededBy, value }: KindColumn<V>): C
 function cellOf(value: CellValue, context: CellContext): string | Toned {
   if (typeof value === 'string') return value;
   if ('state' in value) return toned(value.state);
-  if ('reason' in value) return reason(value.reason, context);
+  if ('reason' in value) return onOneLine(value.reason);
   if ('sinceMs' in value) return age(value.sinceMs, context);
   return 'bytes' in value ? readableBytes(value.bytes) : readableCpu(value.cpuMilli);
 }
@@ -125,7 +113,7 @@ export const instanceColumns: readonly Column<InstanceView>[] = [
   { head: 'REPLACES', wide: true, cell: (view) => view.replaces ?? '' },
   { head: 'SINCE', wide: true, cell: (view, context) => age(view.sinceMs, context) },
   { head: 'AGE', wide: true, cell: (view, context) => age(view.createdAtMs, context) },
-  { head: 'REASON', cell: (view, context) => reason(view.reason, context) },
+  { head: 'REASON', cell: (view) => onOneLine(view.reason) },
 ];
 
 export const chosenInstanceColumns: readonly Column<ChosenInstance>[] = [
@@ -225,10 +213,10 @@ export const replicaColumns: readonly Column<ReplicaView>[] = [
   { head: 'ROLE', cell: replicaRole },
   {
     head: 'STATE',
-    cell: ({ connected, relays }, context) => {
+    cell: ({ connected, relays }) => {
       if (connected === null) return '';
       if (!connected) return { text: 'unreachable', tone: 'bad' };
-      const text = relays ? reason(`through ${relays.join(', ')}`, context) : 'connected';
+      const text = relays ? `through ${relays.join(', ')}` : 'connected';
       return { text, tone: 'good' };
     },
   },
@@ -318,7 +306,7 @@ export const eventColumns: readonly Column<EventView>[] = [
     cell: (view) => (view.level === 'warning' ? { text: view.level, tone: 'warn' } : view.level),
   },
   { head: 'SUBJECT', cell: (view) => view.subject.replace(/^\w+/, wordForUsers) },
-  { head: 'MESSAGE', cell: (view) => view.message.replace(/\s+/g, ' ') },
+  { head: 'MESSAGE', cell: (view) => onOneLine(view.message) },
 ];
 
 export interface Grid {

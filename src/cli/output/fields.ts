@@ -1,7 +1,7 @@
 /** Lines of `Name:    value`, with aligned values. */
 import type { Grid } from './columns.ts';
 import { printablePainted } from './painter.ts';
-import { formatTable, wrapLastColumn } from './table.ts';
+import { formatTable } from './table.ts';
 import { wrapText } from './wrap-text.ts';
 
 export type Field = readonly [name: string, value: string];
@@ -31,7 +31,7 @@ export function formatSectionLines(lines: readonly string[], lineWidth = Infinit
   return lines.map((one) => `${wrapText(one, lineWidth - SECTION_INDENT).join('\n')}\n`).join('');
 }
 
-/** Formats a table for a section. On a terminal, its last column wraps within `lineWidth`. */
+/** Formats a table that fits into `lineWidth` with the indentation of a section. */
 export function formatSectionTable(grid: Grid, lineWidth: number | undefined): string {
-  return formatTable(wrapLastColumn(grid, lineWidth, SECTION_INDENT));
+  return formatTable(grid, lineWidth && lineWidth - SECTION_INDENT);
 }

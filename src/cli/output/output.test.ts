@@ -40,7 +40,7 @@ describe("users' text", () => {
 
   it('keeps the columns of a table aligned', () => {
     const rows = ['a\u200cb', 'ab'].map((cell) => [cell, 'c']);
-    expect(formatTable({ head: [], rows })).toBe('a\u200cb   c\nab   c\n');
+    expect(formatTable({ head: [], rows }, undefined)).toBe('a\u200cb   c\nab   c\n');
   });
 });
 

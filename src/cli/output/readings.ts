@@ -10,18 +10,21 @@ const BARS = '▁▂▃▄▅▆▇█';
 /** With this many bars, the table fits into 80 columns. */
 const BARS_MAX = 36;
 
-export function formatReadings({ series, stepMs }: ReadingsView): string {
+export function formatReadings({ series, stepMs }: ReadingsView, lineWidth?: number): string {
   const percent = (value: number) => readablePercent(value / 100);
   const time = formatAge(series.cpuMilli.length * stepMs).toUpperCase();
-  return formatTable({
-    head: ['', 'LAST', 'MEAN', 'MAX', 'TOTAL', `OVER ${time}`],
-    rows: [
-      ['cpu', ...cellsOf(series.cpuMilli, readableCpu, series.totalCpuMilli)],
-      ['memory', ...cellsOf(series.memoryBytes, readableBytes, series.totalMemoryBytes)],
-      ['disk', ...cellsOf(series.diskPercent, percent)],
-      ['load', ...cellsOf(series.loadPercent, percent)],
-    ],
-  });
+  return formatTable(
+    {
+      head: ['', 'LAST', 'MEAN', 'MAX', 'TOTAL', `OVER ${time}`],
+      rows: [
+        ['cpu', ...cellsOf(series.cpuMilli, readableCpu, series.totalCpuMilli)],
+        ['memory', ...cellsOf(series.memoryBytes, readableBytes, series.totalMemoryBytes)],
+        ['disk', ...cellsOf(series.diskPercent, percent)],
+        ['load', ...cellsOf(series.loadPercent, percent)],
+      ],
+    },
+    lineWidth,
+  );
 }
 
 function cellsOf(values: Values, format: (value: number) => string, totals: Values = []): string[] {

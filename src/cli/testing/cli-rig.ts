@@ -30,6 +30,7 @@ export interface CommandRunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly interrupted?: AbortSignal;
   readonly terminal?: boolean;
+  readonly columns?: number;
   readonly program?: ProgramOptions;
   /** Called after each write with the whole output so far. */
   readonly onStdout?: (soFar: string) => void;
@@ -112,7 +113,10 @@ export class CliRig {
         written[name] += text;
         (name === 'stdout' ? options.onStdout : options.onStderr)?.(written[name]);
       });
-      return Object.assign(stream, { isTTY: options.terminal ?? false, columns: 100 });
+      return Object.assign(stream, {
+        isTTY: options.terminal ?? false,
+        columns: options.columns ?? 100,
+      });
     };
     const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
     const shell: Shell = {

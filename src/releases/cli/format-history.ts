@@ -2,7 +2,7 @@
 import { referenceTo } from '../../cli/kinds.ts';
 import { formatTime } from '../../cli/output/age.ts';
 import type { CellContext } from '../../cli/output/columns.ts';
-import { formatTable } from '../../cli/output/table.ts';
+import { formatRows } from '../../cli/output/table.ts';
 import { LINE_WIDTH, wrapText } from '../../cli/output/wrap-text.ts';
 import { printable } from '../../cli/shell.ts';
 import { describeCause, versionState } from '../../cli/texts/services.ts';
@@ -20,7 +20,7 @@ const HASH_SHOWN = 12;
 /** A table of the history, with the details of each row below it. */
 export function formatHistory(
   history: readonly (ApplicationVersionView | VersionView)[],
-  { paint, wide }: CellContext,
+  { lineWidth, paint, wide }: CellContext,
 ): string {
   const rows = history.map((one, at) => {
     const { text, tone } = versionState({ ...one, isPresent: at === history.length - 1 });
@@ -31,7 +31,7 @@ export function formatHistory(
     return [String(version || '-'), state, formatTime(one.createdAtMs), author, cause];
   });
   const head = ['VERSION', 'STATE', 'DATE', 'AUTHOR', 'CAUSE'];
-  const [header, ...lines] = formatTable({ head, rows }).split('\n');
+  const [header, ...lines] = formatRows({ head, rows }, lineWidth).map((row) => row.trimEnd());
   const blocks = history.flatMap((one, at) => [
     lines[at],
     ...describeDetail('commit', one.cause === 'apply' && one.commit && describeCommit(one.commit)),

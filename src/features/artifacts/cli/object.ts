@@ -11,6 +11,7 @@ import { formatAge } from '../../../cli/output/age.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
@@ -122,7 +123,7 @@ function registerList(group: Command, shell: Shell): void {
         ]);
         if (output === 'json') shell.stdout.write(formatJson({ items }));
         else if (rows.length === 0) shell.stderr.write('There are no objects.\n');
-        else shell.stdout.write(formatTable({ head, rows }));
+        else shell.stdout.write(formatTable({ head, rows }, lineWidthOf(shell)));
       }),
   );
 }

@@ -7,6 +7,7 @@ import { addExamples } from '../../../cli/options.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
@@ -55,7 +56,7 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
       const { items } = await client.listSnapshots();
       if (output) shell.stdout.write(formatJson({ items }));
       else if (items.length === 0) shell.stderr.write(`${name} has no snapshots.\n`);
-      else shell.stdout.write(formatSnapshots(items, shell.nowMs()));
+      else shell.stdout.write(formatSnapshots(items, shell));
     }),
   );
 
@@ -198,16 +199,19 @@ function listFolders({ hostFolders, volumes }: ListedSnapshot): string {
   return [...names, ...hostFolders].map((name) => `  ${printable(name)}\n`).join('');
 }
 
-function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): string {
+function formatSnapshots(items: readonly ListedSnapshot[], shell: Shell): string {
   const rows = items.map((one) => [
     shorten(one.id),
     placeOf(one),
-    formatAge(nowMs - one.createdAtMs),
+    formatAge(shell.nowMs() - one.createdAtMs),
     one.trigger,
     roundBytes(one.sizeBytes),
     one.locations.join(','),
   ]);
-  return formatTable({ head: ['ID', 'TAKEN-ON', 'AGE', 'TRIGGER', 'SIZE', 'STORED'], rows });
+  return formatTable(
+    { head: ['ID', 'TAKEN-ON', 'AGE', 'TRIGGER', 'SIZE', 'STORED'], rows },
+    lineWidthOf(shell),
+  );
 }
 
 function pathOf({ node, site }: ListedSnapshot): string {

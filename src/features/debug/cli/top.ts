@@ -12,6 +12,7 @@ import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatReadings } from '../../../cli/output/readings.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { serviceOfId } from '../../../core/base/ids.ts';
 import { fullName, namespaceOfId, shortId, shortName } from '../../../core/base/namespaces.ts';
@@ -96,7 +97,10 @@ export function register(program: Command, shell: Shell): void {
         if (flags.output === 'json') shell.stdout.write(formatJson(uses));
         else if (uses.length === 0)
           shell.stderr.write(`There is no running ${kind} visible to you.\n`);
-        else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
+        else
+          shell.stdout.write(
+            formatTable(gridOf(columns, uses, cellContext(shell, 'table')), lineWidthOf(shell)),
+          );
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
       const instances = top.instances.filter((use) =>
@@ -147,5 +151,5 @@ async function showHistory(shell: Shell, command: Command, path: string): Promis
   if (command.opts<TopFlags>().output === 'json') shell.stdout.write(formatJson(view, 0));
   else if (view.series.cpuMilli.every((value) => value === null))
     shell.stderr.write('There are no metrics yet.\n');
-  else shell.stdout.write(formatReadings(view));
+  else shell.stdout.write(formatReadings(view, lineWidthOf(shell)));
 }

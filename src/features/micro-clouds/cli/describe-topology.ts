@@ -4,9 +4,8 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { describeResource } from '../../../cli/describe.ts';
 import { resourceKind } from '../../../cli/kinds.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { section } from '../../../cli/output/fields.ts';
+import { formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
-import { formatTable } from '../../../cli/output/table.ts';
 import type { TopologyView } from '../core/kinds/topology/schema.ts';
 import { MicroCloudClient } from './micro-cloud-client.ts';
 import { formatSteps } from './operation-listing.ts';
@@ -25,11 +24,13 @@ export async function describeTopology(
   return [
     await describeResource(client, kind, name, context),
     section('Nodes', formatNodes(topology, context)),
-    ...(operation ? [section(`Operation ${operation.id}`, formatSteps(operation))] : []),
+    ...(operation
+      ? [section(`Operation ${operation.id}`, formatSteps(operation, context.lineWidth))]
+      : []),
   ].join('');
 }
 
-function formatNodes({ clusters }: TopologyView, { paint }: CellContext): string {
+function formatNodes({ clusters }: TopologyView, { lineWidth, paint }: CellContext): string {
   const rows = clusters.flatMap(({ cluster, name, nodes, region, state }) =>
     nodes.map((node) => [
       `${region}/${cluster}`,
@@ -43,8 +44,11 @@ function formatNodes({ clusters }: TopologyView, { paint }: CellContext): string
   );
   return rows.length === 0
     ? 'none\n'
-    : formatTable({
-        head: ['CLUSTER', 'CHILD', 'NODE', 'IN THE POOL', 'ROLE', 'STATE', 'PROBLEM'],
-        rows,
-      });
+    : formatSectionTable(
+        {
+          head: ['CLUSTER', 'CHILD', 'NODE', 'IN THE POOL', 'ROLE', 'STATE', 'PROBLEM'],
+          rows,
+        },
+        lineWidth,
+      );
 }

@@ -3,9 +3,8 @@
 import type { KindListing } from '../../../cli/feature.ts';
 import { formatAge, formatSeconds, formatTime } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
-import { formatTable } from '../../../cli/output/table.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { formatLabels } from '../../../core/kinds/kind.ts';
 import type { OperationView } from '../core/operation.ts';
@@ -29,7 +28,10 @@ export const listing: KindListing<OperationView> = {
   describe: describeOperation,
 };
 
-function describeOperation(operation: OperationView, { nowMs, paint }: CellContext): string {
+function describeOperation(
+  operation: OperationView,
+  { lineWidth, nowMs, paint }: CellContext,
+): string {
   const { action, createdAtMs, endedAtMs, id, reason, state, topology } = operation;
   const tookMs = (endedAtMs ?? nowMs) - createdAtMs;
   return [
@@ -43,16 +45,18 @@ function describeOperation(operation: OperationView, { nowMs, paint }: CellConte
       ['Began', `${formatTime(createdAtMs)}, ${formatAge(nowMs - createdAtMs)} ago`],
       [endedAtMs === null ? 'Running for' : 'Took', formatSeconds(tookMs)],
     ]),
-    section('Steps', formatSteps(operation)),
+    section('Steps', formatSteps(operation, lineWidth)),
   ].join('');
 }
 
 /** Formats an operation's steps, with times relative to the start of the operation. */
-export function formatSteps({ createdAtMs, steps }: OperationView): string {
+export function formatSteps({ createdAtMs, steps }: OperationView, lineWidth?: number): string {
   const rows = steps.map(({ atMs, message, subject }) => [
     `+${((atMs - createdAtMs) / 1000).toFixed(2)} s`,
     subject,
     message,
   ]);
-  return rows.length === 0 ? 'none\n' : formatTable({ head: ['TIME', 'SUBJECT', 'STEP'], rows });
+  return rows.length === 0
+    ? 'none\n'
+    : formatSectionTable({ head: ['TIME', 'SUBJECT', 'STEP'], rows }, lineWidth);
 }

@@ -9,6 +9,7 @@ import { readableDistance } from '../../../cli/output/amounts.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { parsePosition } from '../../../core/base/position.ts';
 import type { FreeNodeView } from '../../../core/model/views/views.ts';
@@ -93,7 +94,10 @@ function formatNodes(answer: PoolResponse, output: QueryFlags['output'], shell: 
   if (output === 'json') return formatJson(answer);
   if (output === 'name') return items.map(({ name }) => `node/${name}\n`).join('');
   if (items.length === 0) return '';
-  return formatTable(gridOf(freeNodeColumns, items, cellContext(shell, output)));
+  return formatTable(
+    gridOf(freeNodeColumns, items, cellContext(shell, output)),
+    lineWidthOf(shell),
+  );
 }
 
 function explainNone({ nearest }: PoolResponse): string {

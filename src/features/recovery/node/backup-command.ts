@@ -16,6 +16,7 @@ import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { nearest } from '../../../core/base/nearest.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
@@ -154,7 +155,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
         ]);
         shell.stdout.write(
           rows.length > 0
-            ? formatTable({ head: ['NAME', 'SIZE', 'STORED'], rows })
+            ? formatTable({ head: ['NAME', 'SIZE', 'STORED'], rows }, lineWidthOf(shell))
             : 'The store has no backups. For those at members, see tendril backup status.\n',
         );
       }),

@@ -3,9 +3,8 @@
 import type { KindListing } from '../../../cli/feature.ts';
 import { formatAge, formatSeconds, formatTime } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
-import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
@@ -53,7 +52,7 @@ function lastWordOf(part: PartView): string {
   return isUnexplained ? part.reason : resultOf(part);
 }
 
-function describeRun(run: RunView, { nowMs, paint }: CellContext): string {
+function describeRun(run: RunView, { lineWidth, nowMs, paint }: CellContext): string {
   const { createdAtMs, endedAtMs, id, name, parts, state } = run;
   const tookMs = (endedAtMs ?? nowMs) - createdAtMs;
   const rows = parts.map((part) => [
@@ -77,7 +76,10 @@ function describeRun(run: RunView, { nowMs, paint }: CellContext): string {
       'Results',
       rows.length === 0
         ? 'none yet\n'
-        : formatTable({ head: ['NODE', 'STATE', 'EXIT CODE', 'RAN', 'LAST OUTPUT'], rows }),
+        : formatSectionTable(
+            { head: ['NODE', 'STATE', 'EXIT CODE', 'RAN', 'LAST OUTPUT'], rows },
+            lineWidth,
+          ),
     ),
   ].join('');
 }

@@ -5,8 +5,7 @@ import type { ResourceHooks } from '../../../cli/feature.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { exporterKind } from '../core/kind.ts';
@@ -30,7 +29,10 @@ export const hooks: ResourceHooks = {
   },
 };
 
-function describeBuffers({ items, unanswered }: BufferList, { nowMs, paint }: CellContext): string {
+function describeBuffers(
+  { items, unanswered }: BufferList,
+  { lineWidth, nowMs, paint }: CellContext,
+): string {
   const rows = items.map(({ bytes, dropped, exportedAtMs, records, signal, site }) => [
     printable(site || HERE),
     signal,
@@ -44,7 +46,7 @@ function describeBuffers({ items, unanswered }: BufferList, { nowMs, paint }: Ce
   ]);
   const head = ['SITE', 'SIGNAL', 'WAITING', 'DROPPED', 'LAST EXPORT'];
   return (
-    section('Buffers', formatTable({ head, rows })) +
+    section('Buffers', formatSectionTable({ head, rows }, lineWidth)) +
     (problems.size === 0 ? '' : section('Problems', printable([...problems].join(''))))
   );
 }

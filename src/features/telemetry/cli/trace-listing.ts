@@ -4,8 +4,7 @@ import { accept } from '../../../cli/api/accept.ts';
 import type { KindListing } from '../../../cli/feature.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { SHORT_ID_LENGTH, type TraceView, traceViewSchema } from '../core/trace-views.ts';
 import { describeSpan, formatOffset } from './span-texts.ts';
@@ -34,7 +33,7 @@ export const listing: KindListing<TraceView> = {
   describe: describeTrace,
 };
 
-function describeTrace(trace: TraceView, { nowMs, paint }: CellContext): string {
+function describeTrace(trace: TraceView, { lineWidth, nowMs, paint }: CellContext): string {
   const { id, problem, spans = [], startMs, unanswered = [], user } = trace;
   const rows = spans.map((span) => {
     const text = printable('  '.repeat(Math.min(span.depth, 8)) + describeSpan(span));
@@ -49,7 +48,7 @@ function describeTrace(trace: TraceView, { nowMs, paint }: CellContext): string 
       ['Began', `${formatTime(startMs)}, ${formatAge(nowMs - startMs)} ago`],
       ...(problem === '' ? [] : [['Problem', problem] as const]),
     ]),
-    section('Steps', formatTable({ head: ['TIME', 'AT', 'STEP'], rows })),
+    section('Steps', formatSectionTable({ head: ['TIME', 'AT', 'STEP'], rows }, lineWidth)),
     missing.length === 0 ? '' : section('Steps are missing from', missing.join('')),
   ].join('');
 }

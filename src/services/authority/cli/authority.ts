@@ -6,9 +6,9 @@ import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withClient, withTransport } from '../../../cli/connect.ts';
 import { chooseTarget } from '../../../cli/context/target.ts';
 import { addExamples, addOutputOption } from '../../../cli/options.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { formatJson } from '../../../cli/output/json.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { wordForUsers } from '../../../core/base/site-word.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -45,7 +45,9 @@ export function addRotationCommands(group: Command, shell: Shell): void {
   addOutputOption(status, ['text', 'json']);
   addExamples(status, 'tendril authority status').action(async (flags: { output: string }) => {
     const view = await withTransport(shell, status, readAuthority);
-    shell.stdout.write(flags.output === 'json' ? formatJson(view) : printable(formatView(view)));
+    shell.stdout.write(
+      flags.output === 'json' ? formatJson(view) : printable(formatView(view, shell)),
+    );
   });
 
   const approve = group
@@ -114,7 +116,10 @@ async function awaitNewCa(shell: Shell, transport: ApiTransport, replaced: numbe
   return null;
 }
 
-function formatView({ fingerprint, generation, pending, rotatedAtMs }: AuthorityView): string {
+function formatView(
+  { fingerprint, generation, pending, rotatedAtMs }: AuthorityView,
+  shell: Shell,
+): string {
   const fields = formatFields([
     ['Generation', String(generation)],
     ['Fingerprint', fingerprint],
@@ -122,5 +127,11 @@ function formatView({ fingerprint, generation, pending, rotatedAtMs }: Authority
   ]);
   if (pending.length === 0) return `${fields}\nEvery member has a certificate of this CA.\n`;
   const rows = pending.map(({ kind, name, state }) => [name, wordForUsers(kind), state]);
-  return fields + section('Pending', formatTable({ head: ['NAME', 'KIND', 'STATE'], rows }));
+  return (
+    fields +
+    section(
+      'Pending',
+      formatSectionTable({ head: ['NAME', 'KIND', 'STATE'], rows }, lineWidthOf(shell)),
+    )
+  );
 }

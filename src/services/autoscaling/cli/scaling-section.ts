@@ -1,6 +1,6 @@
 /** The part of `tendril describe service` about an autoscaled service. */
 import { formatAge } from '../../../cli/output/age.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { formatSectionTable } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import type { Autoscale, ScalingGroupView } from '../../../core/model/autoscale.ts';
 import { describeChange, describeLoad, describeRules, explainState } from './scaling-text.ts';
@@ -9,6 +9,7 @@ export function formatScaling(
   rules: Autoscale,
   groups: readonly ScalingGroupView[],
   nowMs: number,
+  lineWidth?: number,
 ): string {
   const rows = groups.map((group) => [
     printable(group.site) || '(here)',
@@ -25,7 +26,9 @@ export function formatScaling(
   return [
     `${describeRules(rules)}\n`,
     load === '' ? '' : `The mean load here is ${load}.\n`,
-    rows.length === 0 ? '' : formatTable({ head: ['SITE', 'COUNT', 'STATE', 'LAST CHANGE'], rows }),
+    rows.length === 0
+      ? ''
+      : formatSectionTable({ head: ['SITE', 'COUNT', 'STATE', 'LAST CHANGE'], rows }, lineWidth),
     ...new Set(notes),
   ].join('');
 }

@@ -1,7 +1,7 @@
 /** For `tendril describe`: how a service reaches other services, and where users reach it. */
 
 import type { ApiClient } from '../../../cli/api/api-client.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { formatSectionTable } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { formatEndpoint, formatRoute } from '../../../cli/texts/services.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -24,6 +24,7 @@ const MAX_SITE_NODES = 100;
 export async function connectionTable(
   client: ApiClient,
   instances: readonly InstanceView[],
+  lineWidth?: number,
 ): Promise<string> {
   const { nodes, problems } = await findNodes(client, instances);
   const listed = await Promise.all(nodes.map((node) => listOf(client, node)));
@@ -51,17 +52,17 @@ export async function connectionTable(
   const head = ['INSTANCE', 'USES', 'THERE', 'OVER', 'OPENED IN', 'OPEN'];
   const lines = [...failures, ...problems, ...listed.map(({ problem }) => problem)].join('');
   if (rows.length === 0) return lines || 'none yet\n';
-  return formatTable({ head, rows }) + lines;
+  return formatSectionTable({ head, rows }, lineWidth) + lines;
 }
 
-export function openPortTable(ports: readonly OpenPort[]): string {
+export function openPortTable(ports: readonly OpenPort[], lineWidth?: number): string {
   if (ports.length === 0) return 'no port is open\n';
   const rows = ports.map((one) => [
     one.at || 'here',
     formatEndpoint(one),
     formatRoute(one) ?? one.host ?? '-',
   ]);
-  return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
+  return formatSectionTable({ head: ['AT', 'ADDRESS', 'HOST'], rows }, lineWidth);
 }
 
 /**

@@ -33,7 +33,7 @@ const columns: readonly Column<DecisionRecord>[] = [
 ];
 
 export function formatDecisions(records: readonly DecisionRecord[], context: CellContext): string {
-  return formatTable(gridOf(columns, records, context));
+  return formatTable(gridOf(columns, records, context), context.lineWidth);
 }
 
 export function formatDecision(record: DecisionRecord, context: CellContext): string {
@@ -58,7 +58,7 @@ export function formatDecision(record: DecisionRecord, context: CellContext): st
     fields.map(([name, value]) => [name, name === 'Choice' ? value : printable(value)] as const),
   );
   return seen
-    ? `${head}\n${formatTable(gridOf(candidateColumns(record), seen.candidates, context))}${othersOf(seen)}`
+    ? `${head}\n${formatTable(gridOf(candidateColumns(record), seen.candidates, context), context.lineWidth)}${othersOf(seen)}`
     : head;
 }
 

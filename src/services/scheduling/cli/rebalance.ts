@@ -16,6 +16,7 @@ import {
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import {
@@ -80,7 +81,9 @@ async function rebalance(
   if (output === 'json') shell.stdout.write(formatJson(plan));
   else {
     if (moves.length > 0)
-      shell.stdout.write(`${formatTable(gridOf(COLUMNS, moves, cellContext(shell, output)))}\n`);
+      shell.stdout.write(
+        `${formatTable(gridOf(COLUMNS, moves, cellContext(shell, output)), lineWidthOf(shell))}\n`,
+      );
     const hasClusters = (await client.status()).clusters.known > 0;
     for (const line of summaryOf(plan, dryRun, hasClusters))
       shell.stdout.write(`${printable(line)}\n`);

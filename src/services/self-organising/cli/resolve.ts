@@ -8,6 +8,7 @@ import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/op
 import { chosenInstanceColumns, gridOf } from '../../../cli/output/columns.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import type { Shell } from '../../../cli/shell.ts';
 
 interface ResolveFlags {
@@ -32,7 +33,10 @@ export function register(program: Command, shell: Shell): void {
       shell.stdout.write(
         flags.output === 'json'
           ? formatJson(chosen)
-          : formatTable(gridOf(chosenInstanceColumns, [chosen], cellContext(shell, flags.output))),
+          : formatTable(
+              gridOf(chosenInstanceColumns, [chosen], cellContext(shell, flags.output)),
+              lineWidthOf(shell),
+            ),
       );
     },
   );

@@ -10,8 +10,8 @@ import { nameOf } from '../../../cli/kinds.ts';
 import { canAsk, confirmFacts } from '../../../cli/manifest/questions.ts';
 import { addExamples, durationOption } from '../../../cli/options.ts';
 import { formatAge } from '../../../cli/output/age.ts';
-import { section } from '../../../cli/output/fields.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { formatSectionTable, section } from '../../../cli/output/fields.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
@@ -112,7 +112,10 @@ async function offerBackups(shell: Shell, parent: ApiClient, site: string): Prom
   if (rows.length === 0) return '';
   const path = [...parent.transport.cluster, site].join('/');
   return (
-    section('Its volumes', formatTable({ head: ['NAME', 'LAST COPY'], rows })) +
+    section(
+      'Its volumes',
+      formatSectionTable({ head: ['NAME', 'LAST COPY'], rows }, lineWidthOf(shell)),
+    ) +
     section(
       'Once it has joined, for each application without backup.restoreIfMissing',
       `tendril volume restore APPLICATION --on ${path}\n`,

@@ -34,7 +34,7 @@ function describeVersion({ commit, version }: Pick<RolloutSiteView, 'commit' | '
 }
 
 export function formatRollouts(rollouts: readonly RolloutView[], context: CellContext): string {
-  return formatTable(gridOf(ROLLOUT_COLUMNS.map(toColumn), rollouts, context));
+  return formatTable(gridOf(ROLLOUT_COLUMNS.map(toColumn), rollouts, context), context.lineWidth);
 }
 
 export function formatRollout(rollout: RolloutView, context: CellContext): string {
