@@ -1,6 +1,7 @@
 /** How the command line reads and shows the names of things that belong to namespaces. */
 
 import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../core/access/scopes.ts';
+import { splitLevel } from '../core/base/ids.ts';
 import {
   FULL_NAME_PATTERN,
   fullId,
@@ -10,7 +11,7 @@ import {
 } from '../core/base/namespaces.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import type { ApiTransport } from './api/transport.ts';
-import { type KindName, LISTINGS, nameOf } from './kinds.ts';
+import { expandMember, type KindName, LISTINGS, nameOf } from './kinds.ts';
 
 interface NamespacedNames {
   /** Returns the full name for `written`, a name as a user in `namespace` typed it. */
@@ -68,7 +69,7 @@ export function namesOfKind(kind: KindName): NamespacedNames | undefined {
 }
 
 /**
- * Converts a name as the user typed it, such as `web`, `svc/web` or `db.shop`, to the full name
+ * Converts a name as the user typed it, such as `web`, `svc/web`, `shop/db` or `db.shop`, to the full name
  * that the API expects.
  */
 export function fullNameIn(
@@ -76,8 +77,17 @@ export function fullNameIn(
   kind: KindName,
   written: string,
 ): string {
-  const name = nameOf(kind, written);
+  const bare = nameOf(kind, written);
+  const name = kind === 'service' ? nameOf(kind, expandMember(bare)) : bare;
   return NAMES[kind]?.full(name, transport.namespace) ?? name;
+}
+
+/** The nearest level from which an owner such as `db` has volumes, or 0 if it has none. */
+export function nearestLevel(owner: string, volumes: readonly { readonly name: string }[]): number {
+  const levels = volumes
+    .map(({ name }) => splitLevel(name.split('/')[0] ?? ''))
+    .flatMap(({ level, name }) => (name === owner ? level : []));
+  return levels.length > 0 ? Math.min(...new Set(levels)) : 0;
 }
 
 export function describeSharing(sharedWith: readonly string[]): string {

@@ -31,6 +31,7 @@ import {
   timeoutOption,
   type WaitFlags,
 } from '../options.ts';
+import { resolveVolume } from '../resolve-names.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -72,9 +73,14 @@ export function register(program: Command, shell: Shell): void {
     'tendril delete volume db/data',
   ).action(
     async (kind: string | undefined, names: string[], flags: DeleteFlags, called: Command) => {
-      const references = await referencesOf(shell, called, kind, names, flags.filename);
-      const options = await checkOptions(called, references);
+      const written = await referencesOf(shell, called, kind, names, flags.filename);
+      const options = await checkOptions(called, written);
       await withClient(shell, called, async (client) => {
+        const references = await Promise.all(
+          written.map(async (one) =>
+            one.kind === 'volume' ? { ...one, name: await resolveVolume(client, one.name) } : one,
+          ),
+        );
         const context = { client, shell, command: called };
         const { confirmDeletion } = await import('../confirm/confirm-deletion.ts');
         await confirmDeletion(context, references, flags);

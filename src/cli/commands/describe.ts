@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { ApiClient } from '../api/api-client.ts';
 import { announceSite, withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
 import {
@@ -19,6 +19,7 @@ import { fullNameIn } from '../namespaces.ts';
 import { addExamples } from '../options.ts';
 import type { CellContext } from '../output/columns.ts';
 import type { Shell } from '../shell.ts';
+import { withInstance } from '../with-instance.ts';
 import { cellContext } from './get.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -57,7 +58,10 @@ async function describeOne(
 ): Promise<string> {
   const name = fullNameIn(client, kind, written);
   if (kind === 'service') return describeService(client, name, context);
-  if (kind === 'instance') return describeInstance(client, name, context);
+  if (kind === 'instance')
+    return withInstance(client.transport, written, (transport, one) =>
+      describeInstance(new ApiClient(transport), fullNameIn(client, kind, one), context),
+    );
   if (kind === 'node' || kind === 'cluster') return describeChild(client, kind, name, context);
   const entry = findListing(kind);
   if (entry) {

@@ -2,14 +2,12 @@
 
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
-import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import { matches as matchesLabels, type Selector } from '../../core/model/selector.ts';
-import { readApplication } from '../../services/applications/cli/application-client.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
 import {
@@ -22,7 +20,7 @@ import {
   pluralOf,
   resourceKind,
 } from '../kinds.ts';
-import { fullNameIn, namesOfKind } from '../namespaces.ts';
+import { namesOfKind } from '../namespaces.ts';
 import {
   addExamples,
   addOutputOption,
@@ -36,10 +34,11 @@ import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts
 import { painter } from '../output/painter.ts';
 import { formatRows, formatTable, widthsOf } from '../output/table.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
-import { shownServiceName } from '../own-service.ts';
 import { checkReadable } from '../readable-namespaces.ts';
+import { resolveName } from '../resolve-names.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { loadViewSource, type ViewEntry, type ViewSource } from '../view-source.ts';
+import { withInstance } from '../with-instance.ts';
 
 export interface GetFlags {
   readonly output: OutputFormat;
@@ -88,14 +87,13 @@ export function register(program: Command, shell: Shell): void {
     const kinds = new Set(references.map((reference) => reference.kind));
     const chosen = references[0]?.kind ?? parseKind(kind);
     if (kinds.size > 1) throw new CodedError('invalid_request', 'use one kind at a time');
+    const written = references.map((reference) => reference.name);
     await withClient(shell, called, (client) =>
-      show(
-        shell,
-        client,
-        chosen,
-        references.map((reference) => reference.name),
-        flags,
-      ),
+      chosen === 'instance' && written.length === 1
+        ? withInstance(client.transport, written.join(), (at, name) =>
+            show(shell, new ApiClient(at), chosen, [name], flags),
+          )
+        : show(shell, client, chosen, written, flags),
     );
   });
 }
@@ -118,9 +116,9 @@ export async function show(
 ): Promise<void> {
   const source = await loadViewSource(kind);
   const { namespace } = client.transport;
-  const names = await Promise.all(written.map((name) => listedName(client, kind, name)));
+  const names = await Promise.all(written.map((name) => resolveName(client, kind, name)));
   const service =
-    flags.service === undefined ? undefined : await listedName(client, 'service', flags.service);
+    flags.service === undefined ? undefined : await resolveName(client, 'service', flags.service);
   if (service !== undefined && !source.hasService)
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && !source.hasLabels && kind !== 'instance')
@@ -176,13 +174,6 @@ export async function show(
   if (listNote && isTable(flags.output) && (entries.length === 0 || shell.stdout.isTTY))
     shell.stderr.write(`note: ${listNote}\n`);
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
-}
-
-async function listedName(client: ApiClient, kind: KindName, written: string): Promise<string> {
-  const name = fullNameIn(client, kind, written);
-  if (kind === 'application' && splitServiceKey(name).level > 0)
-    return (await readApplication(client, name)).name;
-  return kind === 'service' ? shownServiceName(client, name) : name;
 }
 
 function filterText(names: readonly string[], { selector }: GetFlags): string {

@@ -7,11 +7,11 @@ import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type LogOptions, nodeLogsPath } from '../../core/model/views/log-options.ts';
 import { findTarget } from '../../services/applications/cli/find-target.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { ApiClient } from '../api/api-client.ts';
 import { followLogs } from '../api/follow-logs.ts';
 import { inCluster } from '../api/in-cluster.ts';
-import type { StreamOptions } from '../api/transport.ts';
-import { withClient } from '../connect.ts';
+import type { ApiTransport, StreamOptions } from '../api/transport.ts';
+import { withClient, withTransport } from '../connect.ts';
 import { checkPrefix, expandMember, nameOf } from '../kinds.ts';
 import {
   followOutput,
@@ -26,6 +26,7 @@ import { fateOf } from '../missing.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import type { Shell } from '../shell.ts';
+import { withInstance } from '../with-instance.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
@@ -79,17 +80,18 @@ export function register(program: Command, shell: Shell): void {
     'tendril logs web --previous -n 20',
     'tendril logs --node ulm/ulm --since 1h',
   ).action((words: string[], flags: LogsFlags, called: Command) => {
-    const name = words.length > 0 ? expandMember(words.join('/')) : undefined;
+    const written = words.length > 0 ? words.join('/') : undefined;
     const { follow = false, node, previous, since, tail, timestamps } = flags;
     const selection = { previous, sinceMs: since, tail, timestamps };
-    if (node !== undefined && name === undefined)
+    if (node !== undefined && written === undefined)
       return withClient(shell, called, (client) =>
         showNode(client, shell, node, { ...selection, follow }),
       );
-    if (name === undefined || node !== undefined)
+    if (written === undefined || node !== undefined)
       throw new InvalidArgumentError('expected either an instance or a service, or --node');
-    checkPrefix(name, ['instance', 'service', 'application']);
-    return withClient(shell, called, async (client) => {
+    const print = async (transport: ApiTransport, target: string) => {
+      const [client, name] = [new ApiClient(transport), expandMember(target)];
+      checkPrefix(name, ['instance', 'service', 'application']);
       const id = await findInstance(client, name);
       if (id !== null) await (follow ? followInstance : showInstance)(client, shell, id, selection);
       else
@@ -99,7 +101,8 @@ export function register(program: Command, shell: Shell): void {
           await findTarget(client, [name]),
           selection,
         );
-    });
+    };
+    return withTransport(shell, called, (transport) => withInstance(transport, written, print));
   });
 }
 

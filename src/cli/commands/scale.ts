@@ -4,8 +4,9 @@ import type { Command } from 'commander';
 import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
 import { HintedError } from '../hinted-error.ts';
+import { checkPrefix, expandMember } from '../kinds.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
-import { ownService } from '../own-service.ts';
+import { resolveName } from '../resolve-names.ts';
 import type { Shell } from '../shell.ts';
 
 interface ScaleFlags extends WaitFlags {
@@ -42,7 +43,8 @@ export function register(program: Command, shell: Shell): void {
         );
       }
       await withClient(shell, called, async (client) => {
-        const name = await ownService(client, service);
+        checkPrefix(expandMember(service), ['service']);
+        const name = await resolveName(client, 'service', service);
         const { effect } = await client.scale(name, replicas).catch((error: unknown) => {
           if (!(error instanceof CodedError) || error.code !== 'conflict') throw error;
           const { code, details, message } = error;

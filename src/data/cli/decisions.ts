@@ -4,7 +4,9 @@ import { withClient } from '../../cli/connect.ts';
 import { canAsk, confirmFacts } from '../../cli/manifest/questions.ts';
 import { fullNameIn } from '../../cli/namespaces.ts';
 import { addExamples } from '../../cli/options.ts';
+import { resolveName } from '../../cli/resolve-names.ts';
 import type { Shell } from '../../cli/shell.ts';
+import { scopeOfVolume } from '../../core/access/scopes.ts';
 
 export function addDecisionCommands(group: Command, shell: Shell): void {
   addAcceptLoss(group, shell);
@@ -20,8 +22,11 @@ export function addDecisionCommands(group: Command, shell: Shell): void {
   addExamples(adopt, 'tendril volume adopt db/data postgres/data').action(
     (old: string, volume: string, { on }: { readonly on?: string }, called: Command) =>
       withClient(shell, called, async (client) => {
-        const from = fullNameIn(client, 'volume', old);
-        const to = fullNameIn(client, 'volume', volume);
+        const from = await resolveName(client, 'volume', old);
+        // The new volume may not be listed yet. It comes from the same level as the old one.
+        const level =
+          from === fullNameIn(client, 'volume', old) ? '' : `.${scopeOfVolume(from).level}`;
+        const to = fullNameIn(client, 'volume', volume).replace(/(?<!\.\d+)\//, `${level}/`);
         await client.adoptVolume(to, { from, child: on });
         shell.stdout.write(`volume/${to} gets the data of ${from}\n`);
       }),
@@ -50,7 +55,10 @@ function addAcceptLoss(group: Command, shell: Shell): void {
           'If there is a backup, use tendril volume restore instead.',
         ];
         if (!yes && canAsk(shell)) await confirmFacts(shell, facts);
-        const { name } = await client.acceptVolumeLoss(fullNameIn(client, 'volume', volume), on);
+        const { name } = await client.acceptVolumeLoss(
+          await resolveName(client, 'volume', volume),
+          on,
+        );
         shell.stdout.write(`volume/${name} loss accepted: its service starts without that data\n`);
       }),
   );

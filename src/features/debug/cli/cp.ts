@@ -8,6 +8,7 @@ import { withTransport } from '../../../cli/connect.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
+import { withInstance } from '../../../cli/with-instance.ts';
 import { readTar, writeTar } from '../../../formats/tar.ts';
 import { copyFailure } from './copy-failure.ts';
 import { DebugClient } from './debug-client.ts';
@@ -38,21 +39,23 @@ export function register(program: Command, shell: Shell): void {
     const [from, to] = [source, destination].map(remoteOf);
     if (from && !to)
       return withTransport(shell, called, (transport) =>
-        download(shell, transport, from, destination),
-      );
-    if (to && !from)
-      return withTransport(shell, called, async (transport) =>
-        upload(
-          shell,
-          transport,
-          await UploadGuard.open(shell, called.optsWithGlobals()),
-          source,
-          to,
+        withInstance(transport, from.name, (at, name) =>
+          download(shell, at, { ...from, name }, destination),
         ),
       );
+    if (to && !from)
+      return withTransport(shell, called, async (transport) => {
+        const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+        await withInstance(transport, to.name, (at, name) =>
+          upload(shell, at, guard, source, { ...to, name }),
+        );
+      });
     throw new InvalidArgumentError('exactly one of the two paths must be NAME:PATH');
   });
 }
+
+/** Before the name comes a kind or an application, or the path of an instance's site. */
+const REMOTE = /^((?:[a-z]+\/|(?:[a-z0-9-]+\/)+(?=[\w-]+-[\d.]+:))?[a-z0-9][a-z0-9._-]*):(.*)$/s;
 
 /**
  * Parses `INSTANCE:PATH`, or returns null for a local path. A local path can contain a colon if it
@@ -60,7 +63,7 @@ export function register(program: Command, shell: Shell): void {
  */
 function remoteOf(written: string): RemotePath | null {
   if (isAbsolute(written)) return null; // such as c:\data on Windows
-  const [, name, path] = /^((?:[a-z]+\/)?[a-z0-9][a-z0-9._-]*):(.*)$/s.exec(written) ?? [];
+  const [, name, path] = REMOTE.exec(written) ?? [];
   return name === undefined ? null : { name, path: path || '.' };
 }
 

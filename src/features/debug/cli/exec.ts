@@ -5,6 +5,7 @@ import { Exit } from '../../../cli/exit-codes.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { reportError } from '../../../cli/report-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { withInstance } from '../../../cli/with-instance.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { terminalTypeSchema } from '../core/schema.ts';
 import { writeBytes } from '../formats/debug-frames.ts';
@@ -38,10 +39,15 @@ export function register(program: Command, shell: Shell): void {
     'tendril exec pos --site ulm -- df -h',
     'tendril exec db -i -- psql < dump.sql',
   ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {
-    const exitCode = await withTransport(shell, called, async (transport) => {
-      const session = await DebugClient.open(transport, name, 'exec', queryOf(shell, words, flags));
-      return attach(shell, session, flags);
-    }).catch((error: unknown) => {
+    const exitCode = await withTransport(shell, called, (transport) =>
+      withInstance(transport, name, async (at, target) =>
+        attach(
+          shell,
+          await DebugClient.open(at, target, 'exec', queryOf(shell, words, flags)),
+          flags,
+        ),
+      ),
+    ).catch((error: unknown) => {
       if (!(error instanceof CodedError) || error.code !== 'command_not_found') throw error;
       reportError(shell, error, '');
       return COMMAND_NOT_FOUND;

@@ -2,11 +2,13 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import { LOOPBACK, listenOnLoopback } from '../../../cli/loopback.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
+import { withInstance } from '../../../cli/with-instance.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { writeBytes } from '../formats/debug-frames.ts';
 import { DebugClient } from './debug-client.ts';
@@ -33,13 +35,13 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril port-forward db 5432', 'tendril port-forward web 8080:http').action(
     (name: string, written: string[], _flags: unknown, called: Command) => {
       const pairs = written.map(parsePair);
-      return withTransport(shell, called, async (transport) => {
+      const serve = async (transport: ApiTransport, target: string) => {
         const servers: Server[] = [];
         try {
           for (const { local, remote } of pairs) {
             const open = (more = {}) => {
               const query = new URLSearchParams({ ...(remote && { port: remote }), ...more });
-              return DebugClient.open(transport, name, 'forward', query);
+              return DebugClient.open(transport, target, 'forward', query);
             };
             const check = await open({ dryRun: 'true' });
             for await (const _bytes of check.output());
@@ -55,7 +57,8 @@ export function register(program: Command, shell: Shell): void {
         } finally {
           for (const server of servers) server.close();
         }
-      });
+      };
+      return withTransport(shell, called, (transport) => withInstance(transport, name, serve));
     },
   );
 }

@@ -6,6 +6,7 @@ import { cellContext } from '../../../cli/commands/get.ts';
 import { chooseNamespace, withTransport } from '../../../cli/connect.ts';
 import { routeInCluster } from '../../../cli/context/cluster-path.ts';
 import { findKind, parseKind } from '../../../cli/kinds.ts';
+import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
 import { readableBytes, readableCpu, readablePercent } from '../../../cli/output/amounts.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
@@ -15,7 +16,13 @@ import { formatTable } from '../../../cli/output/table.ts';
 import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { serviceOfId } from '../../../core/base/ids.ts';
-import { fullName, namespaceOfId, shortId, shortName } from '../../../core/base/namespaces.ts';
+import {
+  fullId,
+  fullName,
+  namespaceOfId,
+  shortId,
+  shortName,
+} from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../../core/model/views/readings-view.ts';
 import { TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
@@ -103,8 +110,10 @@ export function register(program: Command, shell: Shell): void {
           );
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
-      const instances = top.instances.filter((use) =>
-        isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)),
+      const instances = top.instances.filter(
+        (use) =>
+          isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)) ||
+          isNamed(use, name ?? '', namespace),
       );
       if (kind === 'node') print(nodeColumns, nodes);
       else print(instanceColumns, instances);
@@ -120,6 +129,17 @@ function namesOf(
   if (namespace !== null && namespaceOfId(id) !== namespace) return [];
   const short = shortName(shortId(assignment === undefined ? service : serviceOfId(assignment)));
   return [id, shortId(id), node, service, short];
+}
+
+/** Whether `written` is the instance or its service, as any level and namespace calls them. */
+function isNamed(
+  { id, service }: TopView['instances'][number],
+  written: string,
+  namespace: string,
+) {
+  const [own, other] = [`${id}.`, `${fullId(written, namespace)}.`];
+  const named = fullNameIn({ transport: { namespace } }, 'service', written);
+  return own.startsWith(other) || other.startsWith(own) || service === named;
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   type Reference,
 } from '../../../cli/kinds.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
-import { shownServiceName } from '../../../cli/own-service.ts';
+import { resolveName } from '../../../cli/resolve-names.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { FULL_NAME_PATTERN } from '../../../core/base/namespaces.ts';
 import { nearest } from '../../../core/base/nearest.ts';
@@ -40,7 +40,10 @@ export async function findTarget(client: ApiClient, words: readonly string[]): P
   if (extra) throw new InvalidArgumentError('Expected one service or one application.');
   const name = fullNameIn(client, written?.kind ?? 'service', written?.name ?? first);
   const kind = written?.kind ?? ((await isApplication(client, name)) ? 'application' : 'service');
-  return { kind, name: kind === 'service' ? await shownServiceName(client, name) : name };
+  return {
+    kind,
+    name: kind === 'service' ? await resolveName(client, kind, written?.name ?? first) : name,
+  };
 }
 
 async function isApplication(client: ApiClient, name: string): Promise<boolean> {

@@ -1,11 +1,13 @@
 /** `tendril migrate INSTANCE [--to TARGET]` */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { ApiClient } from '../../../cli/api/api-client.ts';
-import { withClient } from '../../../cli/connect.ts';
+import { ApiClient } from '../../../cli/api/api-client.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { withTransport } from '../../../cli/connect.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { withInstance } from '../../../cli/with-instance.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 import { migrateData } from '../../volume-moves/cli/migrate-data.ts';
 
@@ -51,8 +53,9 @@ export function register(program: Command, shell: Shell): void {
     'tendril migrate web-3 --to garching/n2',
     'tendril migrate machine-1 --to n2 --live',
   ).action(async (instance: string, flags: MigrateFlags, called: Command) => {
-    await withClient(shell, called, async (client) => {
-      const id = fullNameIn(client, 'instance', instance);
+    const migrate = async (transport: ApiTransport, name: string) => {
+      const client = new ApiClient(transport);
+      const id = fullNameIn(client, 'instance', name);
       if (flags.unlock) return unlock(client, shell, id);
       const view = await client.instance(id);
       const { service, child, node: path } = view;
@@ -67,7 +70,8 @@ export function register(program: Command, shell: Shell): void {
       if (!flags.wait) return;
       const { waitForServices } = await import('../../../cli/wait-running.ts');
       await waitForServices(client, shell, [service], flags.timeout);
-    });
+    };
+    await withTransport(shell, called, (transport) => withInstance(transport, instance, migrate));
   });
 }
 
