@@ -1,5 +1,6 @@
 /** Formats the output of `tendril describe`. */
 
+import { shownIds } from '../core/base/namespaces.ts';
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { formatChildState } from '../core/model/child-state.ts';
@@ -152,7 +153,7 @@ export async function describeInstance(
   } catch (error) {
     if (!stop || !(error instanceof CodedError) || error.code !== 'not_found') throw error;
     const fields: Field[] = [
-      ['Name', id],
+      ['Name', shownIds(id, context.namespace)],
       ['State', state('TERMINATED', context)],
       ...optional('Reason', stop.message.slice(STOP_EVENT.length)),
       ['Stopped', timeAndAge(stop.atMs, context)],
@@ -172,7 +173,7 @@ function describePresent(instance: InstanceView, context: CellContext): string {
   const ready = instance.state === 'RUNNING' && !instance.ready ? ', not ready' : '';
   return [
     formatFields([
-      ['Name', instance.id],
+      ['Name', shownIds(instance.id, context.namespace)],
       ['Service', `${instance.service}, version ${instance.generation}`],
       [
         'State',
@@ -189,7 +190,7 @@ function describePresent(instance: InstanceView, context: CellContext): string {
         'Last failure',
         lastFailure ? `${formatAge(nowMs - lastFailure.atMs)} ago: ${lastFailure.reason}` : '',
       ),
-      ...optional('Replaces', instance.replaces ?? ''),
+      ...optional('Replaces', shownIds(instance.replaces ?? '', context.namespace)),
       ['Created', timeAndAge(instance.createdAtMs, context)],
     ]),
     ...(instance.refusals.length > 0 ? [refusals(instance, context)] : []),
@@ -381,7 +382,7 @@ function refusals(instance: InstanceView, context: CellContext): string {
   const rows = instance.refusals.map(({ child, kind, detail }) => [child, kind, printable(detail)]);
   const waits = formatAge(context.nowMs - instance.sinceMs);
   return section(
-    `Why ${instance.id} has no node (for ${waits})`,
+    `Why ${shownIds(instance.id, context.namespace)} has no node (for ${waits})`,
     formatSectionTable({ head: ['CANDIDATE', 'PROBLEM', 'DETAIL'], rows }, context.lineWidth),
   );
 }

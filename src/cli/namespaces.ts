@@ -3,9 +3,11 @@
 import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../core/access/scopes.ts';
 import { splitLevel } from '../core/base/ids.ts';
 import {
+  DEFAULT_NAMESPACE,
   FULL_NAME_PATTERN,
   fullId,
   fullName,
+  relativeName,
   shortId,
   shortName,
 } from '../core/base/namespaces.ts';
@@ -88,6 +90,22 @@ export function nearestLevel(owner: string, volumes: readonly { readonly name: s
     .map(({ name }) => splitLevel(name.split('/')[0] ?? ''))
     .flatMap(({ level, name }) => (name === owner ? level : []));
   return levels.length > 0 ? Math.min(...new Set(levels)) : 0;
+}
+
+/**
+ * The name of a volume for a user in `namespace`. Its level appears only if `all` has volumes of a
+ * nearer owner with the same name.
+ */
+export function shownVolume(
+  volume: string,
+  all: readonly { readonly name: string }[],
+  namespace = DEFAULT_NAMESPACE,
+): string {
+  return volume.replace(/^[^/]+/, (owner) => {
+    const { level, name } = splitLevel(owner);
+    const isHidden = level > 0 && nearestLevel(name, [...all, { name: owner }]) < level;
+    return relativeName(name, namespace) + (isHidden ? `.${level}` : '');
+  });
 }
 
 export function describeSharing(sharedWith: readonly string[]): string {

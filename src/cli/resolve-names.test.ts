@@ -53,11 +53,11 @@ describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
     const sites = ['', '--site eu', '--site eu/munich'];
     const names: string[] = (await run('logs shop-db')).match(/^\S+/gm) ?? [];
     for (const site of sites) names.push(...(await listNames(`instances ${site}`)));
-    expect(names).toHaveLength(4);
+    expect(names).toEqual(['eu/munich/shop-db-1', 'shop-db-1', 'shop-db-1.2', 'shop-db-1.2.3']);
     for (const site of sites)
       for (const name of names) {
         expect(await run(`logs ${name} ${site}`)).toBe('sold\n');
-        expect(await run(`describe instance ${name} ${site}`)).toMatch(/^Name: +\S*shop-db-1/);
+        expect(await run(`describe instance ${name} ${site}`)).toMatch(/^Name: +shop-db-1/);
         expect(await listNames(`instance ${name} ${site}`)).toHaveLength(1);
       }
   });
@@ -74,6 +74,16 @@ describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
     expect(await listNames(`service ${name}`)).toEqual(['shop-db']);
     expect(await listNames(`instances --service ${name}`)).toEqual(['shop-db-1']);
     expect(await run(`describe service ${name}`)).toMatch(/^Name: +shop-db/);
+  });
+
+  test('a volume shows its level only beside a nearer one, and each name selects its row', async () => {
+    keepVolume(`${owner}.2/data`);
+    expect(await run('get volumes --site eu/munich')).toMatch(/^shop.data +box +shop-db-1.2.3 /m);
+    keepVolume(`${owner}/data`);
+    const names = await listNames('volumes --site eu/munich');
+    expect(names).toEqual(['shop.2/data', 'shop/data']);
+    for (const name of names)
+      expect(await listNames(`volume ${name} --site eu/munich`)).toEqual([name]);
   });
 
   test("a site accepts the root's name for a volume, unless it has its own", async () => {

@@ -20,7 +20,7 @@ import type {
 } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { findListing, type KindName } from './kinds.ts';
-import { namesOfKind } from './namespaces.ts';
+import { namesOfKind, shownVolume } from './namespaces.ts';
 import {
   type CellContext,
   type Column,
@@ -42,6 +42,8 @@ import { writtenResource } from './written-service.ts';
 /** One view, with all forms of output. */
 export interface ViewEntry {
   readonly name: string;
+  /** The name in a table, if it differs. */
+  readonly label?: string;
   readonly view: object;
   /**
    * The entry's label sets. A selector matches the entry if it matches any of them. A cluster has
@@ -178,6 +180,24 @@ function resourceSource(kind: ResourceKind): ViewSource {
   });
 }
 
+function volumeSource(): ViewSource {
+  const source = sourceOf<VolumeView>({
+    columns: volumeColumns,
+    name: (view) => view.name,
+    namespace: (view) => scopeOfVolume(view.name).namespace,
+    all: (client) => client.volumes(),
+    one: (client, name) => only(client.volumes(), (view) => view.name === name, `volume ${name}`),
+    watchKind: null,
+    ofChange: () => null,
+  });
+  const load: ViewSource['load'] = async (client, names, ...rest) => {
+    const entries = await source.load(client, names, ...rest);
+    const all = names.length === 0 ? entries : await client.volumes();
+    return entries.map((entry) => ({ ...entry, label: shownVolume(entry.name, all) }));
+  };
+  return { ...source, load };
+}
+
 const SOURCES: Readonly<Record<KindName, ViewSource>> = {
   ...Object.fromEntries(KINDS.map((kind) => [kind.singular, resourceSource(kind)])),
   instance: sourceOf<InstanceView>({
@@ -226,15 +246,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
     watchKind: null,
     ofChange: () => null,
   }),
-  volume: sourceOf<VolumeView>({
-    columns: volumeColumns,
-    name: (view) => view.name,
-    namespace: (view) => scopeOfVolume(view.name).namespace,
-    all: (client) => client.volumes(),
-    one: (client, name) => only(client.volumes(), (view) => view.name === name, `volume ${name}`),
-    watchKind: null,
-    ofChange: () => null,
-  }),
+  volume: volumeSource(),
   token: sourceOf<TokenView>({
     columns: tokenColumns,
     name: (view) => view.id,

@@ -18,7 +18,7 @@ afterAll(async () => {
 test('two teams have the same names, and reach each other only while they share', async () => {
   await shareNodes([shop, blog], { db: 'root-1', web: 'root-2' });
   await expectHidden(blog, shop);
-  expect((await blog.cli('logs', 'web', '-n', '1')).stdout).toMatch(/blog_web-\d+.* of-blog\n$/);
+  expect((await blog.cli('logs', 'web', '-n', '1')).stdout).toMatch(/\bweb-\d+.* of-blog\n$/);
 
   expect(await blog.applyClient('reader', 'db.shop', 'root')).toContain('sharedWith: [blog]');
   await shop.applyDb('root-1', ['blog']);

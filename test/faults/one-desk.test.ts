@@ -82,7 +82,7 @@ test('stopping a per-site database and removing its site both need consent', asy
   expect(await atDesk('node', 'drain', 'garching/till', '--force')).toMatchObject({ exitCode: 0 });
   expect(await atDesk('node', 'remove', 'garching/till')).toMatchObject({ exitCode: 0 });
   expect((await atDesk('--site', 'garching', 'get', 'volumes')).stdout).toMatch(
-    /db.1\/data.*missing/,
+    /^db\/data.*missing/m,
   );
 });
 

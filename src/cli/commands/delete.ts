@@ -40,7 +40,10 @@ interface DeleteFlags extends WaitFlags {
   readonly yes?: boolean;
 }
 
-interface DeletedResource extends Reference {}
+interface DeletedResource extends Reference {
+  /** The name before a volume's level was added. */
+  readonly shown?: string;
+}
 
 const DELETABLE = [...RESOURCE_KINDS.map(({ singular }) => singular), 'volume'];
 
@@ -78,7 +81,9 @@ export function register(program: Command, shell: Shell): void {
       await withClient(shell, called, async (client) => {
         const references = await Promise.all(
           written.map(async (one) =>
-            one.kind === 'volume' ? { ...one, name: await resolveVolume(client, one.name) } : one,
+            one.kind === 'volume'
+              ? { ...one, shown: one.name, name: await resolveVolume(client, one.name) }
+              : one,
           ),
         );
         const context = { client, shell, command: called };
@@ -194,7 +199,7 @@ async function checkOptions(
 
 async function deleteOne(
   { client, shell }: HookContext,
-  { kind, name }: DeletedResource,
+  { kind, name, shown = name }: DeletedResource,
   { ignoreNotFound = false }: DeleteFlags,
   options: DeleteOptions,
 ): Promise<void> {
@@ -210,7 +215,7 @@ async function deleteOne(
     let remark: string | null = null;
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
     else await remove();
-    shell.stdout.write(`${kind}/${name} deleted${remark === null ? '' : `, ${remark}`}\n`);
+    shell.stdout.write(`${kind}/${shown} deleted${remark === null ? '' : `, ${remark}`}\n`);
     if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, owners);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;

@@ -41,7 +41,7 @@ export function register(program: Command, shell: Shell): void {
         throw new CodedError('invalid_request', `a name is missing: tendril describe ${kind} NAME`);
       await withClient(shell, called, async (client) => {
         announceSite(shell, client.transport);
-        const context = cellContext(shell, 'wide');
+        const context = cellContext(shell, 'wide', client.transport.namespace);
         for (const [index, reference] of references.entries()) {
           if (index > 0) shell.stdout.write('\n');
           shell.stdout.write(await describeOne(client, reference, context));

@@ -164,7 +164,9 @@ export async function show(
     entries = entries.slice(0, ROWS_MAX);
   }
   const isSingle = names.length === 1 && !isOfAll;
-  shell.stdout.write(await formatEntries(shell, source, kind, entries, isSingle, flags));
+  shell.stdout.write(
+    await formatEntries(shell, source, kind, entries, isSingle, { ...flags, namespace }),
+  );
   const listNote = findListNote(kind, client.transport.program);
   const listed = listNote ? `${resourceKind(kind).kind} resources` : pluralOf(kind);
   if (entries.length === 0 && isTable(flags.output))
@@ -259,8 +261,13 @@ function isTable(output: OutputFormat): boolean {
   return output === 'table' || output === 'wide';
 }
 
-export function cellContext(shell: Shell, output: OutputFormat): CellContext {
+export function cellContext(
+  shell: Shell,
+  output: OutputFormat,
+  namespace = DEFAULT_NAMESPACE,
+): CellContext {
   return {
+    namespace,
     nowMs: shell.nowMs(),
     paint: painter(wantsColour(shell)),
     wide: output === 'wide',
@@ -274,7 +281,7 @@ async function formatEntries(
   kind: KindName,
   entries: readonly ViewEntry[],
   single: boolean,
-  { output, headers }: GetFlags,
+  { output, headers, namespace }: GetFlags,
 ): Promise<string> {
   if (output === 'name')
     return entries.map((entry) => printable(`${kind}/${entry.name}\n`)).join('');
@@ -285,7 +292,10 @@ async function formatEntries(
     return formatYamlDocuments(entries.map((entry) => entry.document()));
   }
   if (entries.length === 0) return '';
-  const context = { ...cellContext(shell, output), optionalHeads: headsNeededBy(entries) };
+  const context = {
+    ...cellContext(shell, output, namespace),
+    optionalHeads: headsNeededBy(entries),
+  };
   const { head, rows } = gridOfEntries(source, entries, context);
   return formatTable({ head: headers === false ? [] : head, rows }, context.lineWidth);
 }
@@ -324,7 +334,7 @@ async function watch(
   const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
     if (message.kind === 'synced') optionalHeads = headsNeededBy(known.values());
-    const context = { ...cellContext(shell, output), optionalHeads };
+    const context = { ...cellContext(shell, output, layout.namespace), optionalHeads };
     if (message.kind === 'synced') {
       const { head, rows } = gridOfEntries(source, [...known.values()], context);
       // Reserve space for the longest state, so that later rows do not shift the columns.

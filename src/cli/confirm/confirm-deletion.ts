@@ -6,6 +6,7 @@ import { unlessForbidden } from '../api/unless-forbidden.ts';
 import type { HookContext } from '../feature.ts';
 import type { Reference } from '../kinds.ts';
 import { canAsk, confirmFacts } from '../manifest/questions.ts';
+import { shownVolume } from '../namespaces.ts';
 
 /** Throws unless the user agrees. A script needs `--yes` only for effects that it has not named. */
 export async function confirmDeletion(
@@ -53,6 +54,6 @@ async function describeErasures(
     const unused = copies.filter(({ instance }) => instance === null);
     const places = new Set((unused.length > 0 ? unused : copies).map(({ child }) => child));
     if (places.size < (canAsk(shell) ? 1 : 2)) return [];
-    return `This erases ${name} on ${listNames([...places])}, and cannot be undone.`;
+    return `This erases ${shownVolume(name, volumes, client.transport.namespace)} on ${listNames([...places])}, and cannot be undone.`;
   });
 }

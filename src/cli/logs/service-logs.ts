@@ -3,6 +3,7 @@
  * several in a cluster, as for the sites of a region, that cluster is asked for its instances.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { shownIds } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { InstanceView } from '../../core/model/views/views.ts';
@@ -297,5 +298,5 @@ function labelOf(
   { child, cluster = [], id, node }: LoggedInstance,
 ): string {
   const site = node ? node.split('/').slice(0, -1) : child ? [child] : cluster;
-  return [...transport.cluster, ...site, id].join('/');
+  return [...transport.cluster, ...site, shownIds(id, transport.namespace)].join('/');
 }

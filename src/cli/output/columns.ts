@@ -1,5 +1,6 @@
 /** The columns of all tables. `wide` columns need `-o wide`. */
 
+import { shownIds } from '../../core/base/namespaces.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import {
   type CellValue,
@@ -33,6 +34,8 @@ export interface CellContext {
   readonly lineWidth?: number | undefined;
   /** The heads of the optional columns to show. Defaults to the columns that the rows need. */
   readonly optionalHeads?: ReadonlySet<string>;
+  /** The namespace of the command. Its ids are shown without it. */
+  readonly namespace?: string;
   /** The path of the site that returned the row, in a list of all sites. */
   readonly site?: string;
 }
@@ -336,6 +339,7 @@ export function neededHeads<V>(columns: readonly Column<V>[], views: readonly V[
   );
 }
 
-function painted(cell: string | Toned, { paint }: CellContext): string {
-  return typeof cell === 'string' ? printable(cell) : paint[cell.tone](printable(cell.text));
+function painted(cell: string | Toned, { namespace, paint }: CellContext): string {
+  const text = printable(shownIds(typeof cell === 'string' ? cell : cell.text, namespace));
+  return typeof cell === 'string' ? text : paint[cell.tone](text);
 }

@@ -18,7 +18,8 @@ export function withNamespace(
 ): ViewEntry {
   const names = namesOfKind(kind);
   if (!names) return entry;
-  const name = hasColumn || entry.namespace === namespace ? names.short(entry.name) : entry.name;
+  const { label = entry.name } = entry;
+  const name = hasColumn || entry.namespace === namespace ? names.short(label) : label;
   // Without an explicit namespace, `apply` would put the document into the command's namespace.
   const needsNamespace = entry.namespace === DEFAULT_NAMESPACE && namespace !== DEFAULT_NAMESPACE;
   return {

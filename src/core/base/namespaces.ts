@@ -61,6 +61,15 @@ export function shortId(id: string): string {
   return splitPrefix(id, '_').rest;
 }
 
+/** Writes the ids in `text` without their namespace, if it is the reader's. */
+export function shownIds(text: string, namespace = DEFAULT_NAMESPACE): string {
+  if (namespace === DEFAULT_NAMESPACE) return text;
+  return text.replace(/(?<![\w-])([a-z0-9-]+)_([a-z0-9-]+-\d[\w.-]*\/?)/g, (id, own, rest) =>
+    // An id before a slash is a folder.
+    own === namespace && !id.endsWith('/') ? rest : id,
+  );
+}
+
 export function namespaceOfId(id: string): string {
   return splitPrefix(id, '_').prefix ?? DEFAULT_NAMESPACE;
 }

@@ -1,6 +1,7 @@
 /** `tendril volume accept-loss` and `adopt` */
 import type { Command } from 'commander';
 import { withClient } from '../../cli/connect.ts';
+import { nameOf } from '../../cli/kinds.ts';
 import { canAsk, confirmFacts } from '../../cli/manifest/questions.ts';
 import { fullNameIn } from '../../cli/namespaces.ts';
 import { addExamples } from '../../cli/options.ts';
@@ -28,7 +29,9 @@ export function addDecisionCommands(group: Command, shell: Shell): void {
           from === fullNameIn(client, 'volume', old) ? '' : `.${scopeOfVolume(from).level}`;
         const to = fullNameIn(client, 'volume', volume).replace(/(?<!\.\d+)\//, `${level}/`);
         await client.adoptVolume(to, { from, child: on });
-        shell.stdout.write(`volume/${to} gets the data of ${from}\n`);
+        shell.stdout.write(
+          `volume/${nameOf('volume', volume)} gets the data of ${nameOf('volume', old)}\n`,
+        );
       }),
   );
 }
@@ -55,11 +58,10 @@ function addAcceptLoss(group: Command, shell: Shell): void {
           'If there is a backup, use tendril volume restore instead.',
         ];
         if (!yes && canAsk(shell)) await confirmFacts(shell, facts);
-        const { name } = await client.acceptVolumeLoss(
-          await resolveName(client, 'volume', volume),
-          on,
+        await client.acceptVolumeLoss(await resolveName(client, 'volume', volume), on);
+        shell.stdout.write(
+          `volume/${nameOf('volume', volume)} loss accepted: its service starts without that data\n`,
         );
-        shell.stdout.write(`volume/${name} loss accepted: its service starts without that data\n`);
       }),
   );
 }

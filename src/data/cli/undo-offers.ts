@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';
+import { shownVolume } from '../../cli/namespaces.ts';
 import { formatAge } from '../../cli/output/age.ts';
 import { section } from '../../cli/output/fields.ts';
 import { printable, type Shell } from '../../cli/shell.ts';
@@ -25,13 +26,17 @@ export async function readUndoOffers(
 ): Promise<UndoOffers | null> {
   const { level = 0 } = owner;
   const application = applicationOf(owner);
-  const own = (await unlessForbidden(client.volumes(), [])).flatMap(({ beforeUpdate, name }) =>
+  const all = await unlessForbidden(client.volumes(), []);
+  const own = all.flatMap(({ beforeUpdate, name }) =>
     beforeUpdate?.application === application && scopeOfVolume(name).level === level
       ? beforeUpdate
       : [],
   );
   if (own.length === 0) return null;
-  const restore = `${client.transport.program} volume restore ${application}${level ? `.${level}` : ''}`;
+  // A key such as `parent:shop` is shown only if the site has its own `shop`, which may lack data.
+  const isHidden = splitServiceKey(owner.name).level > 0;
+  const name = level > 0 ? `${application}.${level}` : application;
+  const restore = `${client.transport.program} volume restore ${isHidden ? name : shownVolume(name, all)}`;
   return new Map(
     own
       .flatMap(({ undo }) => undo)

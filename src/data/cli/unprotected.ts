@@ -2,6 +2,7 @@
 import type { ApiClient } from '../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';
 import type { StatusPart } from '../../cli/feature.ts';
+import { shownVolume } from '../../cli/namespaces.ts';
 import type { CellContext } from '../../cli/output/columns.ts';
 import { formatSectionTable, section } from '../../cli/output/fields.ts';
 import { printable } from '../../cli/shell.ts';
@@ -10,18 +11,24 @@ import type { VolumeView } from '../../core/model/views/views.ts';
 
 const SHOWN_MAX = 10;
 
+type ShownVolume = { readonly name: string; readonly view: VolumeView };
+
 /** No policy helps data that is missing, and a deleted service has no manifest to change. */
-async function listUnprotected(client: ApiClient): Promise<VolumeView[]> {
-  return (await unlessForbidden(client.volumes(), [])).filter(
-    ({ application, problem, protection }) =>
-      protection?.state === 'unprotected' && application !== undefined && !problem,
-  );
+async function listUnprotected(client: ApiClient): Promise<ShownVolume[]> {
+  const all = await unlessForbidden(client.volumes(), []);
+  return all
+    .filter(
+      ({ application, problem, protection }) =>
+        protection?.state === 'unprotected' && application !== undefined && !problem,
+    )
+    .map((view) => ({ view, name: shownVolume(view.name, all, client.transport.namespace) }));
 }
 
 /** One row for each volume and reason, because twenty sites often have the same one. */
-function summarise(volumes: readonly VolumeView[]): (readonly [string, string, string])[] {
+function summarise(volumes: readonly ShownVolume[]): (readonly [string, string, string])[] {
   const groups = new Map<string, { name: string; reason: string; places: string[] }>();
-  for (const { child, name, protection } of volumes) {
+  for (const { name, view } of volumes) {
+    const { child, protection } = view;
     const reason = printable(protection?.reason ?? '');
     const key = `${name} ${reason}`;
     if (!groups.get(key)?.places.push(child)) groups.set(key, { name, reason, places: [child] });
@@ -41,13 +48,16 @@ export async function readUnprotected(
   const rows = summarise(unprotected);
   const grid = { head: ['VOLUME', 'NODE', 'REASON'], rows: rows.slice(0, SHOWN_MAX) };
   const table = formatSectionTable(grid, lineWidth) + countOthers(rows);
-  return { fields: { unprotected }, text: rows.length > 0 ? section('Unprotected', table) : '' };
+  return {
+    fields: { unprotected: unprotected.map(({ view }) => view) },
+    text: rows.length > 0 ? section('Unprotected', table) : '',
+  };
 }
 
 /** The warnings for the data of these applications and services. */
 export async function warnOfUnprotected(client: ApiClient, names: readonly string[]) {
   const all = await listUnprotected(client);
-  const rows = summarise(all.filter(({ application = '' }) => names.includes(application)));
+  const rows = summarise(all.filter(({ view }) => names.includes(view.application ?? '')));
   const lines = rows
     .slice(0, SHOWN_MAX)
     .map(([name, at, reason]) => `warning: volume ${name} on ${at} is unprotected: ${reason}\n`);

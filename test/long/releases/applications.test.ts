@@ -110,7 +110,7 @@ application/shop is running
   expect(await run('ulm', 'get', 'services', '-o', 'name')).toBe(
     'service/shop-db\nservice/shop-web\n',
   );
-  expect(await run('ulm', 'describe', 'shop')).toContain('shop.1/folder-files');
+  expect(await run('ulm', 'describe', 'shop')).toContain('  shop/folder-files');
   expect(await run('ulm', 'stop', 'shop')).toBe('application/shop stopped\n');
   expect(await run('ulm', 'start', 'shop', ...WAIT)).toContain('application/shop is running\n');
   expect(await run('ulm', 'logs', 'app', 'shop')).toContain('second page');

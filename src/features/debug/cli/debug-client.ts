@@ -6,7 +6,7 @@ import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { ID_PATTERN } from '../../../core/base/ids.ts';
-import { FULL_NAME_PATTERN, fullId, fullName } from '../../../core/base/namespaces.ts';
+import { FULL_NAME_PATTERN, fullId, fullName, shownIds } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { DebugSocket } from '../../../formats/debug-socket.ts';
 import type { DebugControl } from '../core/schema.ts';
@@ -100,7 +100,9 @@ export class DebugClient {
   announce({ stderr }: Shell): void {
     const node = [...this.#transport.cluster, this.#path].join('/');
     if (node.includes('/') && !this.#isShell)
-      stderr.write(`${printable(`Using ${this.instance} on ${node}.`)}\n`);
+      stderr.write(
+        `${printable(`Using ${shownIds(this.instance, this.#transport.namespace)} on ${node}.`)}\n`,
+      );
   }
 
   send(control: DebugControl): void {

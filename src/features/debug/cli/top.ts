@@ -106,7 +106,10 @@ export function register(program: Command, shell: Shell): void {
           shell.stderr.write(`There is no running ${kind} visible to you.\n`);
         else
           shell.stdout.write(
-            formatTable(gridOf(columns, uses, cellContext(shell, 'table')), lineWidthOf(shell)),
+            formatTable(
+              gridOf(columns, uses, cellContext(shell, 'table', namespace)),
+              lineWidthOf(shell),
+            ),
           );
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));

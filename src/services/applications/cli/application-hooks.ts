@@ -1,6 +1,7 @@
 /** What `apply`, `delete` and `describe` do for an application. */
 
 import type { ResourceHooks } from '../../../cli/feature.ts';
+import { shownVolume } from '../../../cli/namespaces.ts';
 import { waitUntilDeleted } from '../../../cli/wait-stopped.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { describeUndoOffers } from '../../../data/cli/undo-offers.ts';
@@ -21,7 +22,8 @@ export const hooks: ResourceHooks = {
     );
     const own = volumes.filter((volume) => owners.some((owner) => volume.name.startsWith(owner)));
     const offers = await describeUndoOffers(client, view, context.nowMs);
-    return formatApplication(view, own, events, context) + offers;
+    const names = own.map((volume) => shownVolume(volume.name, volumes, context.namespace));
+    return formatApplication(view, names, events, context) + offers;
   },
   async waitUntilApplied({ client, shell }, names, timeoutMs) {
     const lines: string[] = [];

@@ -64,7 +64,8 @@ test('history names a changed file, and it and describe fit into 80 columns', as
   expect(history).toContain('files[/app.conf].text: 1 -> 2\n');
   expect(history).toContain('-> registry.example.com/the-shop-team/web:2026.12.2\n');
   rig.backend.stageEvent(eventView({ subject: 'application/shop', message: 'word '.repeat(30) }));
-  const { stdout } = await rig.run('describe shop', { terminal: true, env: { NO_COLOR: '1' } });
+  const terminal = { terminal: true, columns: 80, env: { NO_COLOR: '1' } };
+  const { stdout } = await rig.run('describe shop', terminal);
   expect(stdout.match(/word/g)).toHaveLength(30);
   expect(history + stdout).not.toMatch(/.{81}/);
 });

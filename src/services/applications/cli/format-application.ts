@@ -15,7 +15,7 @@ import { printable } from '../../../cli/shell.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
 import { describeCommit } from '../../../core/model/rollouts/commit.ts';
-import type { EventView, VolumeView } from '../../../core/model/views/views.ts';
+import type { EventView } from '../../../core/model/views/views.ts';
 import type { ApplicationView } from '../core/view-schema.ts';
 
 const SERVICE_COLUMNS: readonly KindColumn<ApplicationView['services'][number]>[] = [
@@ -27,7 +27,7 @@ const SERVICE_COLUMNS: readonly KindColumn<ApplicationView['services'][number]>[
 
 export function formatApplication(
   view: ApplicationView,
-  volumes: readonly VolumeView[],
+  volumes: readonly string[],
   events: readonly EventView[],
   context: CellContext,
 ): string {
@@ -46,7 +46,7 @@ export function formatApplication(
     formatFields(fieldsOf(view, context).filter(([, value]) => value !== '')),
     section('Services', services.length > 0 ? table : 'none\n'),
     list('Other members', others),
-    list('Volumes', [...new Set(volumes.map((volume) => volume.name))]),
+    list('Volumes', [...new Set(volumes)]),
     eventSection(events, new Set(subjects), context),
   ].join('');
 }

@@ -82,7 +82,7 @@ async function rebalance(
   else {
     if (moves.length > 0)
       shell.stdout.write(
-        `${formatTable(gridOf(COLUMNS, moves, cellContext(shell, output)), lineWidthOf(shell))}\n`,
+        `${formatTable(gridOf(COLUMNS, moves, cellContext(shell, output, client.transport.namespace)), lineWidthOf(shell))}\n`,
       );
     const hasClusters = (await client.status()).clusters.known > 0;
     for (const line of summaryOf(plan, dryRun, hasClusters))
