@@ -71,8 +71,8 @@ export function namesOfKind(kind: KindName): NamespacedNames | undefined {
 }
 
 /**
- * Converts a name as the user typed it, such as `web`, `svc/web`, `shop/db` or `db.shop`, to the full name
- * that the API expects.
+ * Converts a name as the user typed it, such as `web`, `svc/web`, `shop/db` or `db.shop`, to the
+ * full name that the API expects.
  */
 export function fullNameIn(
   { transport }: { readonly transport: Pick<ApiTransport, 'namespace'> },

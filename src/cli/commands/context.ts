@@ -43,21 +43,15 @@ export function register(program: Command, shell: Shell): void {
     }));
     if (output === 'json') shell.stdout.write(formatJson({ items: rows }));
     else if (output === 'name') shell.stdout.write(rows.map(({ name }) => `${name}\n`).join(''));
-    else if (rows.length > 0)
-      shell.stdout.write(
-        formatTable(
-          {
-            head: ['CURRENT', 'NAME', 'SERVER'],
-            rows: rows.map((row) => [
-              row.current ? '*' : ' ',
-              row.name,
-              whereIs(row) + inNamespace(row.namespace),
-            ]),
-          },
-          lineWidthOf(shell),
-        ),
-      );
-    else shell.stderr.write(`There are no contexts in ${configPath(shell)}.\n`);
+    else if (rows.length > 0) {
+      const head = ['CURRENT', 'NAME', 'SERVER'];
+      const cells = rows.map((row) => [
+        row.current ? '*' : ' ',
+        row.name,
+        whereIs(row) + inNamespace(row.namespace),
+      ]);
+      shell.stdout.write(formatTable({ head, rows: cells }, lineWidthOf(shell)));
+    } else shell.stderr.write(`There are no contexts in ${configPath(shell)}.\n`);
   });
 
   const use = group

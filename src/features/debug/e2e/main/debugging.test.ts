@@ -124,6 +124,17 @@ test('top shows a busy command, which ends when its client is killed', async () 
   );
 });
 
+test('exec and cp accept the name that any level gives an instance', async () => {
+  const id = (await site.api('garching').instances('web'))[0]?.id ?? '';
+  const runs = await Promise.all([
+    cli('exec', id, '--', 'printenv', 'GREETING'),
+    cli('exec', 'garching/web-1', '--', 'printenv', 'GREETING'),
+    cli('exec', 'web-1', '--site', 'garching', '--', 'printenv', 'GREETING'),
+  ]);
+  expect(runs.map(({ stderr, stdout }) => stdout || stderr)).toEqual(Array(3).fill('hello\n'));
+  expect(await cli('cp', `garching/${id}:/etc/passwd`, 'users')).toMatchObject({ exitCode: 0 });
+});
+
 test('cp copies folders and files in both directions, as the user of the instance', async () => {
   const local = (path: string) => join(site.directory, path);
   const bytes = randomBytes(3_000_000);
