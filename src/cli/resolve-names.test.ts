@@ -86,6 +86,18 @@ describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
       expect(await listNames(`volume ${name} --site eu/munich`)).toEqual([name]);
   });
 
+  test('a site offers a restore by the name that the application has at the root', async () => {
+    const undo = [{ node: 'box', snapshot: { id: '3f9a01c2', createdAtMs: NOW_MS } }];
+    const data = { name: `${owner}.2/data`, child: 'box', instance: null, createdAtMs: NOW_MS };
+    munich.backend.keptVolumes.push({ ...data, beforeUpdate: { application: owner, undo } });
+    munich.backend.addService(
+      serviceView({ name: service, application: owner, owner: 'parent', level: 2 }),
+    );
+    expect(await run('describe service shop-db --site eu/munich')).toContain(
+      `tendril --site eu/munich volume restore ${owner} 3f9a01c2 --on box`,
+    );
+  });
+
   test("a site accepts the root's name for a volume, unless it has its own", async () => {
     for (const name of [`${owner}.2/data`, `${owner}/data`]) keepVolume(name);
     for (const left of [[`${owner}.2/data`], []]) {
