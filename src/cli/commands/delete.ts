@@ -31,6 +31,7 @@ import {
   timeoutOption,
   type WaitFlags,
 } from '../options.ts';
+import { resolveVolume } from '../resolve-names.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -39,7 +40,10 @@ interface DeleteFlags extends WaitFlags {
   readonly yes?: boolean;
 }
 
-interface DeletedResource extends Reference {}
+interface DeletedResource extends Reference {
+  /** The name before a volume's level was added. */
+  readonly shown?: string;
+}
 
 const DELETABLE = [...RESOURCE_KINDS.map(({ singular }) => singular), 'volume'];
 
@@ -72,9 +76,16 @@ export function register(program: Command, shell: Shell): void {
     'tendril delete volume db/data',
   ).action(
     async (kind: string | undefined, names: string[], flags: DeleteFlags, called: Command) => {
-      const references = await referencesOf(shell, called, kind, names, flags.filename);
-      const options = await checkOptions(called, references);
+      const written = await referencesOf(shell, called, kind, names, flags.filename);
+      const options = await checkOptions(called, written);
       await withClient(shell, called, async (client) => {
+        const references = await Promise.all(
+          written.map(async (one) =>
+            one.kind === 'volume'
+              ? { ...one, shown: one.name, name: await resolveVolume(client, one.name) }
+              : one,
+          ),
+        );
         const context = { client, shell, command: called };
         const { confirmDeletion } = await import('../confirm/confirm-deletion.ts');
         await confirmDeletion(context, references, flags);
@@ -188,7 +199,7 @@ async function checkOptions(
 
 async function deleteOne(
   { client, shell }: HookContext,
-  { kind, name }: DeletedResource,
+  { kind, name, shown = name }: DeletedResource,
   { ignoreNotFound = false }: DeleteFlags,
   options: DeleteOptions,
 ): Promise<void> {
@@ -204,7 +215,7 @@ async function deleteOne(
     let remark: string | null = null;
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
     else await remove();
-    shell.stdout.write(`${kind}/${name} deleted${remark === null ? '' : `, ${remark}`}\n`);
+    shell.stdout.write(`${kind}/${shown} deleted${remark === null ? '' : `, ${remark}`}\n`);
     if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, owners);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;

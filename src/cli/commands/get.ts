@@ -2,14 +2,12 @@
 
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
-import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import { matches as matchesLabels, type Selector } from '../../core/model/selector.ts';
-import { readApplication } from '../../services/applications/cli/application-client.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
 import {
@@ -22,7 +20,7 @@ import {
   pluralOf,
   resourceKind,
 } from '../kinds.ts';
-import { fullNameIn, namesOfKind } from '../namespaces.ts';
+import { namesOfKind } from '../namespaces.ts';
 import {
   addExamples,
   addOutputOption,
@@ -34,12 +32,13 @@ import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { formatJson } from '../output/json.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
-import { COLUMN_GAP, formatTable, widthsOf, wrapLastColumn } from '../output/table.ts';
+import { formatRows, formatTable, widthsOf } from '../output/table.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
-import { shownServiceName } from '../own-service.ts';
 import { checkReadable } from '../readable-namespaces.ts';
+import { resolveName } from '../resolve-names.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { loadViewSource, type ViewEntry, type ViewSource } from '../view-source.ts';
+import { withInstance } from '../with-instance.ts';
 
 export interface GetFlags {
   readonly output: OutputFormat;
@@ -88,14 +87,13 @@ export function register(program: Command, shell: Shell): void {
     const kinds = new Set(references.map((reference) => reference.kind));
     const chosen = references[0]?.kind ?? parseKind(kind);
     if (kinds.size > 1) throw new CodedError('invalid_request', 'use one kind at a time');
+    const written = references.map((reference) => reference.name);
     await withClient(shell, called, (client) =>
-      show(
-        shell,
-        client,
-        chosen,
-        references.map((reference) => reference.name),
-        flags,
-      ),
+      chosen === 'instance' && written.length === 1
+        ? withInstance(client.transport, written.join(), (at, name) =>
+            show(shell, new ApiClient(at), chosen, [name], flags),
+          )
+        : show(shell, client, chosen, written, flags),
     );
   });
 }
@@ -118,9 +116,9 @@ export async function show(
 ): Promise<void> {
   const source = await loadViewSource(kind);
   const { namespace } = client.transport;
-  const names = await Promise.all(written.map((name) => listedName(client, kind, name)));
+  const names = await Promise.all(written.map((name) => resolveName(client, kind, name)));
   const service =
-    flags.service === undefined ? undefined : await listedName(client, 'service', flags.service);
+    flags.service === undefined ? undefined : await resolveName(client, 'service', flags.service);
   if (service !== undefined && !source.hasService)
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && !source.hasLabels && kind !== 'instance')
@@ -166,10 +164,9 @@ export async function show(
     entries = entries.slice(0, ROWS_MAX);
   }
   const isSingle = names.length === 1 && !isOfAll;
-  const output = await formatEntries(shell, source, kind, entries, isSingle, flags);
-  shell.stdout.write(output);
-  if (shell.stdout.isTTY && flags.output === 'table' && output.includes('…'))
-    shell.stderr.write('note: add -o wide to see the full reasons\n');
+  shell.stdout.write(
+    await formatEntries(shell, source, kind, entries, isSingle, { ...flags, namespace }),
+  );
   const listNote = findListNote(kind, client.transport.program);
   const listed = listNote ? `${resourceKind(kind).kind} resources` : pluralOf(kind);
   if (entries.length === 0 && isTable(flags.output))
@@ -179,13 +176,6 @@ export async function show(
   if (listNote && isTable(flags.output) && (entries.length === 0 || shell.stdout.isTTY))
     shell.stderr.write(`note: ${listNote}\n`);
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
-}
-
-async function listedName(client: ApiClient, kind: KindName, written: string): Promise<string> {
-  const name = fullNameIn(client, kind, written);
-  if (kind === 'application' && splitServiceKey(name).level > 0)
-    return (await readApplication(client, name)).name;
-  return kind === 'service' ? shownServiceName(client, name) : name;
 }
 
 function filterText(names: readonly string[], { selector }: GetFlags): string {
@@ -271,8 +261,13 @@ function isTable(output: OutputFormat): boolean {
   return output === 'table' || output === 'wide';
 }
 
-export function cellContext(shell: Shell, output: OutputFormat): CellContext {
+export function cellContext(
+  shell: Shell,
+  output: OutputFormat,
+  namespace = DEFAULT_NAMESPACE,
+): CellContext {
   return {
+    namespace,
     nowMs: shell.nowMs(),
     paint: painter(wantsColour(shell)),
     wide: output === 'wide',
@@ -286,7 +281,7 @@ async function formatEntries(
   kind: KindName,
   entries: readonly ViewEntry[],
   single: boolean,
-  { output, headers }: GetFlags,
+  { output, headers, namespace }: GetFlags,
 ): Promise<string> {
   if (output === 'name')
     return entries.map((entry) => printable(`${kind}/${entry.name}\n`)).join('');
@@ -297,37 +292,16 @@ async function formatEntries(
     return formatYamlDocuments(entries.map((entry) => entry.document()));
   }
   if (entries.length === 0) return '';
-  const context = fittingContext(shell, source, entries, output);
-  const grid = gridOfEntries(source, entries, context);
-  return formatList(kind === 'event' ? wrapLastColumn(grid, context.lineWidth) : grid, headers);
-}
-
-/** On a terminal, truncates the reasons in the last column so that each row fits on one line. */
-function fittingContext(
-  shell: Shell,
-  source: ViewSource,
-  entries: readonly ViewEntry[],
-  output: OutputFormat,
-): CellContext {
-  const context = { ...cellContext(shell, output), optionalHeads: headsNeededBy(entries) };
-  const { isTTY, columns } = shell.stdout;
-  if (!isTTY || columns === undefined) return context;
-  const widths = widthsOf(gridOfEntries(source, entries, context));
-  const tableWidth = widths.reduce((sum, width) => sum + width + COLUMN_GAP, -COLUMN_GAP);
-  if (tableWidth <= columns) return context;
-  const reasonLength = (widths.at(-1) ?? 0) - (tableWidth - columns);
-  return { ...context, reasonLength: Math.max(REASON_LENGTH_MIN, reasonLength) };
+  const context = {
+    ...cellContext(shell, output, namespace),
+    optionalHeads: headsNeededBy(entries),
+  };
+  const { head, rows } = gridOfEntries(source, entries, context);
+  return formatTable({ head: headers === false ? [] : head, rows }, context.lineWidth);
 }
 
 function headsNeededBy(entries: Iterable<ViewEntry>): ReadonlySet<string> {
   return new Set([...entries].flatMap(({ neededHeads }) => neededHeads));
-}
-
-/** Reasons are never truncated below this length, because they would become useless. */
-const REASON_LENGTH_MIN = 20;
-
-function formatList(grid: Grid, hasHead = true): string {
-  return formatTable(grid, hasHead ? [] : widthsOf({ head: [], rows: grid.rows }));
 }
 
 function gridOfEntries(
@@ -355,22 +329,19 @@ async function watch(
   if (source.watchKind === null)
     throw new CodedError('invalid_request', `${kind}s cannot be watched; omit -w`);
   const known = new Map<string, ViewEntry>();
-  let widths: number[] | null = null;
+  let table: ((rows: Grid['rows']) => string) | null = null;
   let optionalHeads: ReadonlySet<string> = new Set();
-  const lineWidth = kind === 'event' ? lineWidthOf(shell) : undefined;
-  const formatRows = (rows: Grid['rows'], used: readonly number[]) =>
-    formatTable(wrapLastColumn({ head: [], rows }, lineWidth, 0, used), used);
   const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
     if (message.kind === 'synced') optionalHeads = headsNeededBy(known.values());
-    const context = { ...cellContext(shell, output), optionalHeads };
+    const context = { ...cellContext(shell, output, layout.namespace), optionalHeads };
     if (message.kind === 'synced') {
-      const grid = gridOfEntries(source, [...known.values()], context);
-      widths = widthsOf(grid);
+      const { head, rows } = gridOfEntries(source, [...known.values()], context);
       // Reserve space for the longest state, so that later rows do not shift the columns.
-      if (kind === 'instance') widths[stateColumn] = INSTANCE_STATE_WIDTH;
-      const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
-      if (isTable(output)) shell.stdout.write(rows.length > 0 ? formatRows(rows, widths) : '');
+      const widths =
+        kind === 'instance' ? head.map((one) => (one === 'STATE' ? STATE_WIDTH : 0)) : [];
+      table = growingTable(headers === false ? [] : head, widths, context.lineWidth);
+      if (isTable(output)) shell.stdout.write(table(rows));
       else
         for (const entry of known.values())
           shell.stdout.write(await formatChange(kind, entry, output));
@@ -383,7 +354,7 @@ async function watch(
     if (!entry || !matches(entry)) continue;
     if (change.entry) known.set(change.name, entry);
     else known.delete(change.name);
-    if (widths === null) continue;
+    if (table === null) continue;
     if (!isTable(output)) {
       if (change.entry) shell.stdout.write(await formatChange(kind, entry, output));
       continue;
@@ -392,16 +363,25 @@ async function watch(
     const cells = change.entry
       ? row
       : row.map((cell, index) => (index === stateColumn ? 'GONE' : cell));
-    // A longer cell widens its column for all later rows.
-    const own = widthsOf({ head: [], rows: [cells] });
-    widths = widths.map((width, index) => Math.max(width, own[index] ?? 0));
-    shell.stdout.write(formatRows([cells], widths));
+    shell.stdout.write(table([cells]));
   }
+}
+
+/** A longer cell widens its column for all later rows. The head is repeated if a column moves. */
+function growingTable(head: Grid['head'], reserved: readonly number[], lineWidth?: number) {
+  let [widths, shown] = [reserved, ''];
+  return (rows: Grid['rows']): string => {
+    widths = widthsOf(rows, widths);
+    const [first = '', ...rest] = formatRows({ head, rows }, lineWidth, widths);
+    const isNew = first.replaceAll(' ', '') !== shown;
+    shown = first.replaceAll(' ', '');
+    return (isNew ? first : '') + rest.join('');
+  };
 }
 
 /** A deleted entry shows GONE in the second column. */
 const STATE_COLUMN = 1;
-const INSTANCE_STATE_WIDTH = Math.max(...INSTANCE_STATES.map(({ length }) => length));
+const STATE_WIDTH = Math.max(...INSTANCE_STATES.map(({ length }) => length));
 
 async function formatChange(
   kind: KindName,

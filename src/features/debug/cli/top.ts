@@ -6,15 +6,23 @@ import { cellContext } from '../../../cli/commands/get.ts';
 import { chooseNamespace, withTransport } from '../../../cli/connect.ts';
 import { routeInCluster } from '../../../cli/context/cluster-path.ts';
 import { findKind, parseKind } from '../../../cli/kinds.ts';
+import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
 import { readableBytes, readableCpu, readablePercent } from '../../../cli/output/amounts.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatJson } from '../../../cli/output/json.ts';
 import { formatReadings } from '../../../cli/output/readings.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { serviceOfId } from '../../../core/base/ids.ts';
-import { fullName, namespaceOfId, shortId, shortName } from '../../../core/base/namespaces.ts';
+import {
+  fullId,
+  fullName,
+  namespaceOfId,
+  shortId,
+  shortName,
+} from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../../core/model/views/readings-view.ts';
 import { TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
@@ -96,11 +104,19 @@ export function register(program: Command, shell: Shell): void {
         if (flags.output === 'json') shell.stdout.write(formatJson(uses));
         else if (uses.length === 0)
           shell.stderr.write(`There is no running ${kind} visible to you.\n`);
-        else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
+        else
+          shell.stdout.write(
+            formatTable(
+              gridOf(columns, uses, cellContext(shell, 'table', namespace)),
+              lineWidthOf(shell),
+            ),
+          );
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
-      const instances = top.instances.filter((use) =>
-        isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)),
+      const instances = top.instances.filter(
+        (use) =>
+          isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)) ||
+          isNamed(use, name ?? '', namespace),
       );
       if (kind === 'node') print(nodeColumns, nodes);
       else print(instanceColumns, instances);
@@ -116,6 +132,17 @@ function namesOf(
   if (namespace !== null && namespaceOfId(id) !== namespace) return [];
   const short = shortName(shortId(assignment === undefined ? service : serviceOfId(assignment)));
   return [id, shortId(id), node, service, short];
+}
+
+/** Whether `written` is the instance or its service, as any level and namespace calls them. */
+function isNamed(
+  { id, service }: TopView['instances'][number],
+  written: string,
+  namespace: string,
+) {
+  const [own, other] = [`${id}.`, `${fullId(written, namespace)}.`];
+  const named = fullNameIn({ transport: { namespace } }, 'service', written);
+  return own.startsWith(other) || other.startsWith(own) || service === named;
 }
 
 /**
@@ -147,5 +174,5 @@ async function showHistory(shell: Shell, command: Command, path: string): Promis
   if (command.opts<TopFlags>().output === 'json') shell.stdout.write(formatJson(view, 0));
   else if (view.series.cpuMilli.every((value) => value === null))
     shell.stderr.write('There are no metrics yet.\n');
-  else shell.stdout.write(formatReadings(view));
+  else shell.stdout.write(formatReadings(view, lineWidthOf(shell)));
 }
