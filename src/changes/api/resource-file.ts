@@ -107,7 +107,7 @@ export class ResourceFile {
     return { parts, renames, accepted, beforePart, ...(inactive.length > 0 && { inactive }) };
   }
 
-  /** If one part is refused, so are all resources. The error of a rename goes to its application. */
+  /** If one part is refused, so are all resources. A rename's error goes to its application. */
   #itemsOf(
     results: readonly RequestResult[],
     describe: (resource: Resource, at: number) => Partial<ApplyResult>,

@@ -4,8 +4,8 @@
  *
  * Invariants:
  *  - changes/all-or-nothing: If one part of a change is refused, no part is applied.
- *  - changes/checked-at-commit: A change does no harm that its sender has not accepted, and replaces
- *    no resource that has changed since its preview.
+ *  - changes/checked-at-commit: A change does no harm that its sender has not accepted, and
+ *    replaces no resource that has changed since its preview.
  */
 
 import { must } from '../../core/base/assert.ts';
