@@ -1,8 +1,10 @@
 /** Previews, consent and whole files, with the checks of the API on a simulated fleet. */
-import { describe, expect, test } from 'vitest';
+
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ChangeQuery } from '../../src/changes/core/change.ts';
 import { ChangeChecker } from '../../src/changes/node/change-checker.ts';
 import { must } from '../../src/core/base/assert.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { Prng, pick as pickFrom } from '../../src/core/base/prng.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { expandShop, reconvertShop } from '../../src/features/compose/core/testing/per-site.ts';
@@ -283,6 +285,25 @@ describe('a file', () => {
     expect(state.resource('Config', 'motd')).toBeUndefined();
     await changer.apply([config, other, web]);
     expect(changer.programs().has('ulm web')).toBe(true);
+  });
+
+  test('whose settings would block the log is checked whole, and committed in parts', async () => {
+    const changer = await Changer.start();
+    const sites = ['graz', 'ulm'].map((name) => resource('Site', name, { values: { KEY: name } }));
+    const { changeWork } = limits;
+    Object.assign(limits, { changeWork: 5 });
+    onTestFinished(() => void Object.assign(limits, { changeWork }));
+    let entries = 0;
+    const count = async () => (entries += 1);
+    expect(await changer.submit([...sites, web], {}, count)).toMatchObject({
+      value: { effect: 'unchanged' },
+    });
+    expect(await changer.submit(sites, {}, count)).toMatchObject({ value: { effect: 'changed' } });
+    await changer.fleet.run(30);
+    expect([entries, changer.fleet.running('KEY')]).toEqual([
+      2,
+      'graz:grazgraz ulm:ulmulm upstairs:oldold',
+    ]);
   });
 
   test('is refused if one of its resources has changed since the preview', async () => {

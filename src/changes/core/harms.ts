@@ -20,7 +20,13 @@ import { keyOfSubject, servicesOf } from '../../releases/core/history.ts';
 import { currentSpecOf } from '../../services/applications/core/members.ts';
 import { findStaleSites } from '../../services/applications/core/site-conversions.ts';
 import { pathOfChild } from '../../services/values/core/child-specs.ts';
-import { explainLostData, findDataBeside, isKept, type Renames } from './lost-data.ts';
+import {
+  explainLostData,
+  findDataBeside,
+  hasSameMounts,
+  isKept,
+  type Renames,
+} from './lost-data.ts';
 import {
   type FindPlaces,
   findNextReleases,
@@ -62,10 +68,11 @@ export function findHarms(
   );
   const isDeclared = change.parts.some(({ type }) => type.startsWith('apply'));
   const findings = findNextReleases(state, change).flatMap((release) => {
-    const { leaving, stops } = findStops(state, release, change.inactive ?? [], placesOf);
+    const affected = listAffected(state, release);
+    const { leaving, stops } = findStops(affected, release, change.inactive ?? [], placesOf);
     return [
       ...stops,
-      ...findDataHarms(state, release, { isDeclared, leaving, renames }),
+      ...findDataHarms(state, release, { affected, isDeclared, leaving, renames }),
       ...(placesOf ? findUnknownPlaces(state, release) : []),
       ...findEmptyStarts(state, release, renames),
     ];
@@ -96,7 +103,7 @@ function listAffected(state: OrchestratorState, { site, subject }: NextRelease) 
 
 /** A release may remove a member, so that counts only if the site is left with nothing. */
 function findStops(
-  state: OrchestratorState,
+  affected: ReturnType<typeof listAffected>,
   release: NextRelease,
   inactive: readonly string[],
   placesOf: FindPlaces,
@@ -104,7 +111,6 @@ function findStops(
   const { members, subject } = release;
   const ended: (Finding & { readonly isRemoved: boolean })[] = [];
   const staying = new Set<string>();
-  const affected = listAffected(state, release);
   for (const { instances, service } of affected) {
     const next = members.get(service.key);
     const isPlaced = next && findPlacementTest(release, service, next.spec, placesOf);
@@ -141,6 +147,7 @@ function findStops(
 }
 
 interface DataContext {
+  readonly affected: ReturnType<typeof listAffected>;
   /** Only a declaration changes the backup policy (backups/policy-outlives-versions). */
   readonly isDeclared: boolean;
   /** The sites at which the whole release stops. That its data stays behind goes without saying. */
@@ -151,7 +158,7 @@ interface DataContext {
 function findDataHarms(
   state: OrchestratorState,
   release: NextRelease,
-  { isDeclared, leaving, renames }: DataContext,
+  { affected, isDeclared, leaving, renames }: DataContext,
 ): Finding[] {
   const specAt = createSpecFinder();
   const ownerOf = (key: string) => {
@@ -189,11 +196,10 @@ function findDataHarms(
       );
   };
   const ended = isDeclared ? servicesOf(state, release.subject).flatMap(findEndedBackups) : [];
-  const lost = listAffected(state, release).flatMap(({ instances, service }) => {
+  const lost = affected.flatMap(({ instances, service }) => {
     const next = release.members.get(service.key);
     return instances.flatMap(({ before, child, site }) => {
-      const records = state.volumes.recordsAt(child).filter(isKept);
-      if (records.length === 0 || leaving.has(site)) return [];
+      if (leaving.has(site)) return [];
       // A site that lacks a value keeps what it runs.
       if (next?.patchAt(site)?.startsWith('{"problem"')) return [];
       // Without the site's conversion, the two releases can only be compared with their defaults.
@@ -202,6 +208,8 @@ function findDataHarms(
         owner: ownerOf(service.key),
         spec: isKnown ? specAt(before, site) : before.spec,
       };
+      if (next && hasSameMounts(old, specAt(next, site))) return [];
+      const records = state.volumes.recordsAt(child).filter(isKept);
       const users = nextBySite.getOrInsertComputed(site, usersAt);
       return explainLostData(old, users, records, renames).map(({ record, text }) => ({
         name: `data:${record.name}`,

@@ -1,4 +1,5 @@
 /** Compares what a program finds at each path of its file system before and after a change. */
+import { isEqual } from '../../core/base/equal.ts';
 import { isWithin } from '../../core/model/spec/host-folders.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
 import {
@@ -61,6 +62,15 @@ function listMounts({ owner, spec }: DataUser): Mount[] {
   ].map((one) => ({ ...one, path: toAbsolutePath(one.path) }));
   knownMounts.set(spec, { owner, mounts });
   return mounts;
+}
+
+/** Most releases change no mount, and this is asked for each site. */
+export function hasSameMounts(old: DataUser, next: DataUser['spec']): boolean {
+  return (
+    keepsImageVolumes(old.spec) === keepsImageVolumes(next) &&
+    !next.application?.isAbsent &&
+    isEqual(listMounts(old), listMounts({ owner: old.owner, spec: next }))
+  );
 }
 
 /** The innermost mount that contains `path`, with the subpath at which it keeps that path. */

@@ -5,9 +5,11 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { must } from '../../core/base/assert.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { refused } from '../../core/base/result.ts';
 import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
@@ -61,15 +63,23 @@ export class ChangeChecker {
   /** Calls `propose` unless the change is refused. */
   async submit(
     query: ChangeQuery,
-    propose: (change: ApplyChange) => Promise<RequestResult>,
+    propose: (request: ClientRequest, part?: number) => Promise<RequestResult>,
   ): Promise<RequestResult> {
     const trial = await this.#try(query, false);
     if (!trial.results.every(({ ok }) => ok)) return answerOf(trial.results);
     const harms = this.#findHarms(trial);
     const open = harms.filter((one) => !isAccepted(one, query.accepted));
     if (open.length > 0) return refused(refuseHarms(open));
-    // The log cannot see placements, so it may find other harms in place of an accepted stop.
     const { state } = this.#components.driver.core;
+    if (countWork(trial) > limits.changeWork) {
+      const { basis, parts } = trial.change;
+      if (basis !== undefined && basis !== basisOf(state, parts))
+        return refuseRequest('changed_since_preview', '');
+      const results: RequestResult[] = [];
+      for (const [at, part] of parts.entries()) results.push(await propose(part, at));
+      return answerOf(results);
+    }
+    // The log cannot see placements, so it may find other harms in place of an accepted stop.
     const logged = harms.length > 0 ? findHarms(state, trial.change, null) : [];
     const accepted = logged.map(({ name, sites }) => ({ name, sites }));
     return propose({ ...trial.change, ...(accepted.length > 0 && { accepted }) });
@@ -145,6 +155,15 @@ export class ChangeChecker {
     await nextTurn();
     return build();
   }
+}
+
+/** A changed setting visits all sites for each service that uses it. The first is unavoidable. */
+function countWork({ change, core: { state }, services }: Trial): number {
+  const updates = change.parts.flatMap(
+    (part, at) => (part.type === 'applyResource' && services[at]?.size) || [],
+  );
+  const sites = Math.max(state.children.size, state.countResources('Site'));
+  return updates.slice(1).reduce((sum, count) => sum + count * sites, 0);
 }
 
 function listAdoptions({ volumes }: OrchestratorState, { renames = [] }: ChangeQuery) {

@@ -277,9 +277,11 @@ export class OrchestratorBackend {
     // After its commit, the same change could fail its trial.
     const known = idempotencyKey && this.#state.remembered.get(idempotencyKey);
     if (known) return known;
-    return new ChangeChecker(this.#components).submit(query, (change) =>
-      this.#components.driver.submit(change, idempotencyKey, sender, rights),
-    );
+    return new ChangeChecker(this.#components).submit(query, (request, part) => {
+      const key =
+        part === undefined ? idempotencyKey : idempotencyKey && `${idempotencyKey}/${part}`;
+      return this.#components.driver.submit(request, key, sender, rights);
+    });
   }
 
   async submit(

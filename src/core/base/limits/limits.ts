@@ -36,6 +36,11 @@ export const limits = {
   manifestBytes: 1024 * 1024,
   /** Resources in one manifest. Protects the orchestrator from very long requests. */
   manifestDocuments: 500,
+  /**
+   * Changed settings in a file, times the services that use them, times the sites. A larger file
+   * is checked whole, but committed one resource at a time. Protects heartbeats.
+   */
+  changeWork: 40_000,
   /** Levels of nesting in a YAML file. Protects the stack of its parser. */
   yamlDepth: 128,
   /** Size of an API request's body. Protects the memory of the API. */
