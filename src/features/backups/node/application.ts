@@ -124,7 +124,9 @@ export class LocalApplication {
   /** Data stays the application's while its member has no instance, until another mounts it. */
   claimData(): void {
     const own = listDataNames(this.members);
-    const left = this.snapshots.index.data.filter((name) => !own.includes(name));
+    // The index learns of new data only with the next survey.
+    const known = [...this.snapshots.index.data, ...this.#dataNames];
+    const left = known.filter((name) => !own.includes(name));
     const taken = left.length > 0 ? listDataNames(this.neighbours) : [];
     this.#dataNames = new Set([...own, ...left.filter((name) => !taken.includes(name))]);
   }
