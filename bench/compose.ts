@@ -4,7 +4,7 @@
  * time covers the whole command.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { assert } from '../src/core/base/assert.ts';
 import { findCompose } from '../test/compose/compose-program.ts';
 import { runTool } from '../test/compose/run-cases.ts';
@@ -91,7 +91,11 @@ function tendrilTool(site: Deployment): ProjectTool {
   };
   return {
     up: (file) => run('apply', '--wait', '-f', file),
-    down: (file) => run('delete', '-f', file),
+    async down(file) {
+      await run('delete', '-f', file);
+      // The next project has the same paths, and would not start empty beside this data.
+      await run('delete', 'volume', `${basename(dirname(file))}/data`, '--yes');
+    },
   };
 }
 

@@ -238,7 +238,7 @@ test('apply, diff, apply again, get -o yaml, delete: each says what it did', asy
     stdout: expect.stringContaining('+  replicas: 2'),
   });
   expect((await root('apply', ...file, '--dry-run')).stdout).toBe(
-    'service/round created (dry run)\n',
+    'service/round created (dry run)\nround starts instances\n',
   );
   expect((await site.api('root').services()).map(({ name }) => name)).toEqual([]);
   expect(await root('apply', ...file, '--wait')).toMatchObject({

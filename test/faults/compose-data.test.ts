@@ -8,6 +8,8 @@ import { type DockerRig, startDockerRig } from '../rig/docker.ts';
 import { buildPostgresImage, POSTGRES_DATA } from '../rig/postgres-image.ts';
 
 const BOUND_MS = 90_000;
+/** A project with the same services as an earlier one could be that one under a new name. */
+const CREATE = 'apply --yes';
 let engine: DockerRig;
 let site: Deployment;
 let image: string;
@@ -55,7 +57,7 @@ test.each([
   ['a volume, as its own user', 'named', { user: 'postgres', volumes: [`data:${POSTGRES_DATA}`] }],
 ])('an update loses no committed row of a Postgres with %s', async (_, project, fields) => {
   const name = `${project}-db`;
-  expect(await compose('apply', project, 'db', fields)).toMatchObject({ exitCode: 0 });
+  expect(await compose(CREATE, project, 'db', fields)).toMatchObject({ exitCode: 0 });
   await query(name, 'create table sales (id int); select 1');
   const [before] = await site.running('root', name, 1, BOUND_MS);
   const [first] = await containersOf(name);
@@ -91,7 +93,7 @@ test.each([
 });
 
 test('the VOLUME of an image survives a power cut, and the restart after it', async () => {
-  expect(await compose('apply', 'till', 'db')).toMatchObject({ exitCode: 0 });
+  expect(await compose(CREATE, 'till', 'db')).toMatchObject({ exitCode: 0 });
   await query('till-db', 'create table sales as select 42 as id; select 1');
   const [instance] = await site.running('root', 'till-db', 1, BOUND_MS);
   const node = site.node(instance?.node.split('/').at(-1) ?? '');
@@ -111,8 +113,7 @@ test('the VOLUME of an image survives a power cut, and the restart after it', as
 
 test("a service never inherits the VOLUME of another project's service of the same name", async () => {
   const placement = { node: 'shop-1' };
-  const apply = (project: string) =>
-    compose('apply', project, 'db', { 'x-tendril': { placement } });
+  const apply = (project: string) => compose(CREATE, project, 'db', { 'x-tendril': { placement } });
   const findSales = "select count(*) from pg_tables where tablename = 'sales'";
   expect(await apply('first')).toMatchObject({ exitCode: 0 });
   await query('first-db', 'create table sales (id int); select 1');
@@ -154,8 +155,8 @@ test('an empty folder of the project passes its owner on to the volume', async (
   await mkdir(folder, { recursive: true });
   await chown(folder, 999, 999);
   const fields = { user: 'postgres', volumes: [`./pgdata:${POSTGRES_DATA}`] };
-  expect(await compose('apply', 'owned', 'db', fields)).toMatchObject({ exitCode: 0, stderr: '' });
-  expect(await query('owned-db', 'select 1')).toBe('1');
+  expect(await compose('apply', 'owned', 'pg', fields)).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await query('owned-pg', 'select 1')).toBe('1');
 });
 
 test('the file of another project neither replaces nor deletes a service', async () => {

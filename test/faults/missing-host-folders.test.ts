@@ -23,7 +23,7 @@ function setMounted(wanted: boolean): void {
   isMounted = wanted;
 }
 
-async function apply(more: object = {}): Promise<void> {
+async function apply(more: object = {}, ...flags: string[]): Promise<void> {
   const spec = {
     runtime: 'container',
     image: IMAGE,
@@ -37,7 +37,7 @@ async function apply(more: object = {}): Promise<void> {
   };
   const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'db' }, spec };
   writeFileSync(pathOf('db.yaml'), JSON.stringify(manifest));
-  const { exitCode, stderr } = await cli('apply', '-f', 'db.yaml');
+  const { exitCode, stderr } = await cli('apply', '-f', 'db.yaml', ...flags);
   expect(exitCode, stderr).toBe(0);
 }
 
@@ -83,7 +83,7 @@ afterAll(async () => {
 test('an update with a misspelt folder or device does not stop the container', async () => {
   await untilShown(['get', 'services'], /db +RUNNING/);
   const first = await containers();
-  await apply({ mounts: [{ source: pathOf('my ssd/bd'), target: '/data' }] });
+  await apply({ mounts: [{ source: pathOf('my ssd/bd'), target: '/data' }] }, '--yes');
   await untilShown(['--site', 'ulm', 'get', 'instances', '-o', 'wide'], /volume accept-loss/);
   await apply({ devices: [{ source: '/dev/ttyUSB77' }] });
   await untilShown(['history', 'db'], /^3 +failed/m);

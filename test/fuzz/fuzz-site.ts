@@ -16,6 +16,7 @@ import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { NATIVE_RUNTIMES } from '../../src/adapters/native/launcher.ts';
 import { Cgroups, removeCgroups } from '../../src/adapters/shared/linux/cgroup.ts';
 import { findProcesses } from '../../src/adapters/shared/linux/proc.ts';
+import { ACCEPT_HEADER } from '../../src/changes/core/change.ts';
 import { describeService } from '../../src/cli/describe.ts';
 import { painter } from '../../src/cli/output/painter.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
@@ -130,12 +131,21 @@ export class FuzzSite {
     for (const uid of this.#uids.values()) removeCgroups(controlGroups(uid, new Set()));
   }
 
+  /** Accepts each harm, such as a start beside the volumes of an earlier case. */
+  async #send(manifest: unknown): Promise<unknown> {
+    const { transport } = this.#deployment.api('root');
+    const body = { resources: [manifest] };
+    return transport.json('POST', '/v1/apply', { body }).catch((error: unknown) => {
+      if (!(error instanceof CodedError) || error.code !== 'needs_consent') throw error;
+      const headers = { [ACCEPT_HEADER]: error.details.map(({ field }) => field).join() };
+      return transport.json('POST', '/v1/apply', { body, headers });
+    });
+  }
+
   async #apply(manifest: unknown): Promise<void> {
     const expected = validate(serviceSchema, manifest);
     try {
-      const answer = await this.#deployment
-        .api('root')
-        .transport.json('POST', '/v1/apply', { body: { resources: [manifest] } });
+      const answer = await this.#send(manifest);
       if (!expected.ok)
         throw new Error(`the API takes what the schema refuses: ${JSON.stringify(answer)}`);
     } catch (error) {

@@ -402,23 +402,20 @@ export class Deployment {
 
   /** Applies a process service, `sleep` unless the spec has another command. */
   async apply(orchestrator: string, name: string, spec: ProcessSpec = {}): Promise<void> {
-    const manifest: ServiceManifest = {
-      apiVersion: 'tendril/v1',
-      kind: 'Service',
-      metadata: { name },
-      spec: {
-        command: ['sleep', '1000000'],
-        resources: { cpu: 0.1, memory: '32Mi' },
-        update: { provenAfter: '1s' },
-        ...spec,
-        runtime: 'process',
-      },
-    };
+    const manifest = processManifest(name, spec);
     const [result] = await this.api(orchestrator).apply([serviceSchema.parse(manifest)], {
       dryRun: false,
     });
     if (result?.effect === 'refused')
       throw new Error(`${name} was refused: ${JSON.stringify(result)}`);
+  }
+
+  /** Like `apply`, for a change that needs confirmation. */
+  async applyAnyway(orchestrator: string, name: string, spec: ProcessSpec): Promise<void> {
+    const words = ['--context', orchestrator, 'apply', '-f', '-', '--yes'];
+    const manifest = JSON.stringify(processManifest(name, spec));
+    const { exitCode, stderr } = await this.cliWithInput(manifest, ...words);
+    if (exitCode !== 0) throw new Error(`${name} was refused: ${stderr}`);
   }
 
   /** Waits until the service has exactly `count` instances, all of them running. */
@@ -538,6 +535,21 @@ export class Deployment {
     // A process that has just been killed may still complete a write.
     await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
+}
+
+function processManifest(name: string, spec: ProcessSpec): ServiceManifest {
+  return {
+    apiVersion: 'tendril/v1',
+    kind: 'Service',
+    metadata: { name },
+    spec: {
+      command: ['sleep', '1000000'],
+      resources: { cpu: 0.1, memory: '32Mi' },
+      update: { provenAfter: '1s' },
+      ...spec,
+      runtime: 'process',
+    },
+  };
 }
 
 function numbered(name: string, count: number): string[] {

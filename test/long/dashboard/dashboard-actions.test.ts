@@ -131,7 +131,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   let dialog = await openDialog(page, 'Edit');
   const edited = (await readManifest(dialog)).replace('red', 'blue');
   await previewManifest(dialog, edited);
-  await dialog.getByText('replaces web-1, web-2').waitFor();
+  await dialog.getByText('web restarts at city').waitFor();
   expect(await dialog.locator('ins, del').allTextContents()).toEqual([
     '-    COLOUR: red\n',
     '+    COLOUR: blue\n',

@@ -115,17 +115,18 @@ test('a member without an instance keeps its place in the backups', OPTIONS, asy
       volumes,
       ...fields,
     });
-  const apply = async (replicas: number) => {
+  const apply = async (replicas: number, ...flags: string[]) => {
     const resources = [
       service('db', { replicas, backup: { keep: 3 } }),
       service('till', { backup: { keep: 1 } }),
     ];
     const manifest = JSON.stringify(manifestOf('Application', 'shop', { resources }));
-    await succeeds(fleet.cliWithInput(manifest, '--context', 'root', 'apply', '-f', '-', '--wait'));
+    const words = '--context root apply -f - --wait'.split(' ');
+    await succeeds(fleet.cliWithInput(manifest, ...words, ...flags));
   };
   await apply(1);
   for (const _ of [1, 2, 3]) await tendril('volume snapshot shop');
-  await apply(0);
+  await apply(0, '--yes');
   const hasStopped = () => fleet.instanceProcesses().length === 1;
   await fleet.until('the database has stopped', hasStopped, BOUND_MS);
   await tendril('volume snapshot shop');
@@ -142,7 +143,7 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   const { fleet, list, tendril } = await openShopWithPostgresImage();
   const source = join(fleet.directory, 'pgdata');
   await mkdir(source);
-  const apply = async (fields: object) => {
+  const apply = async (fields: object, ...flags: string[]) => {
     const resources = [
       manifestOf('Service', 'db', {
         runtime: 'container',
@@ -155,7 +156,7 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
     ];
     const manifest = manifestOf('Application', 'shop', { resources });
     const words = '--context root apply -f - --wait'.split(' ');
-    await succeeds(fleet.cliWithInput(JSON.stringify(manifest), ...words));
+    await succeeds(fleet.cliWithInput(JSON.stringify(manifest), ...words, ...flags));
   };
   const snapshotHostFolders = async () => {
     await tendril('volume snapshot shop');
@@ -163,7 +164,7 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   };
   await apply({});
   expect(await snapshotHostFolders()).toEqual([source]);
-  await apply({ replicas: 0 });
+  await apply({ replicas: 0 }, '--yes');
   const hasStopped = async () => (await fleet.api('ulm').instances()).length === 1;
   await fleet.until('the database has stopped', hasStopped, BOUND_MS);
   expect(await snapshotHostFolders()).toEqual([source]);
@@ -233,12 +234,12 @@ test("apply asks about mounts and images that depend on a site's values", OPTION
     );
   await fleet.until('the root knows the data', hasData, BOUND_MS);
   await succeeds(apply(projectWith('db', [])));
-  for (const [project, fact] of [
-    [projectWith('db', [`$DIR:${POSTGRES_DATA}`]), 'would no longer see any data'],
-    [projectWith('postgres', []), 'shop-postgres/image-volumes would start empty'],
-  ] as const) {
+  for (const project of [
+    projectWith('db', [`$DIR:${POSTGRES_DATA}`]),
+    projectWith('postgres', []),
+  ]) {
     const { exitCode, stderr } = await apply(project);
-    expect(stderr).toContain(fact);
+    expect(stderr).toContain('shop-db would no longer have the volume shop-db/image-volumes');
     expect(exitCode).not.toBe(0);
   }
 });

@@ -45,10 +45,11 @@ async function openFleet({ env, ...options }: Parameters<typeof startDeployment>
     fleet,
     tendril,
     volumes,
-    apply: (manifest: object) =>
+    apply: (manifest: object, ...flags: string[]) =>
       fleet.cliWithInput(
         JSON.stringify(manifest),
         ...'--context root apply -f - --wait'.split(' '),
+        ...flags,
       ),
     list: async (name: string): Promise<ListedSnapshot[]> =>
       JSON.parse(await tendril(`volume snapshots ${name} -o json`)).items,
@@ -182,10 +183,10 @@ test('data that gets none after a refused copy stays off the link, and frees the
   const { apply, fleet, list, passNight, untilShown } = await openFleet();
   await fleet.addOrchestrator('ulm', 'root', true);
   await succeeds(apply(manifestOf('Site', 'ulm', { monthlyBudget: '8Mi' })));
-  const declare = (backup?: string) => {
+  const declare = (backup?: string, ...flags: string[]) => {
     const volumes = [...TILL.volumes, { name: 'films', path: 'films', backup }];
     return succeeds(
-      apply(manifestOf('Service', 'till', { ...TILL, replicas: 'per-site', volumes })),
+      apply(manifestOf('Service', 'till', { ...TILL, replicas: 'per-site', volumes }), ...flags),
     );
   };
   await declare();
@@ -193,7 +194,7 @@ test('data that gets none after a refused copy stays off the link, and frees the
   await untilShown('get volumes', /films .*pending/);
   await passNight();
   await untilShown('status', /Unprotected.*allowance/s);
-  await declare('none');
+  await declare('none', '--yes');
   const findStored = async () => (await list('till')).find(({ storedAtMs }) => storedAtMs);
   expect((await fleet.until('a copy', findStored, BOUND_MS)).volumes).toEqual(['till.1/data']);
 });
@@ -202,7 +203,7 @@ test('a snapshot from before a rename restores into the new volume, also on a ne
   const { attempt, fleet, tendril, untilShown } = await openFleet();
   await fleet.addOrchestrator('ulm', 'root', true);
   const declare = (name: string) =>
-    fleet.apply('root', 'till', {
+    fleet.applyAnyway('root', 'till', {
       ...TILL,
       replicas: 'per-site',
       volumes: [{ name, path: 'data' }],
@@ -235,10 +236,11 @@ test("data on the root's own machine is unprotected until a person says none", a
   const { fleet } = await openFleet();
   await fleet.addOrchestrator('solo', null, true);
   const solo = (...words: string[]) => succeeds(fleet.cli('--context', 'solo', ...words));
-  const declare = (backup?: string) =>
+  const declare = (backup?: string, ...flags: string[]) =>
     fleet.cliWithInput(
       JSON.stringify(manifestOf('Service', 'till', { ...TILL, backup })),
       ...'--context solo apply -f - --wait'.split(' '),
+      ...flags,
     );
   await declare();
   const hasAlert = async () => (await solo('status')).includes('till has unprotected data');
@@ -248,7 +250,9 @@ test("data on the root's own machine is unprotected until a person says none", a
   );
   await solo('volume', 'snapshot', 'till');
   expect(await solo('get', 'volumes')).toContain('none, unprotected');
-  expect((await declare('none')).stderr).not.toContain('unprotected');
+  const { exitCode, stderr } = await declare('none', '--yes');
+  expect(exitCode, stderr).toBe(0);
+  expect(stderr).not.toContain('unprotected');
   expect(await solo('status')).not.toContain('Unprotected');
 });
 

@@ -35,7 +35,7 @@ test('a renamed database waits at its site, adopts its data, and notices an empt
       60_000,
     );
   const apply = (service: string, volume: string, mark: string) =>
-    deployment.apply('root', service, {
+    deployment.applyAnyway('root', service, {
       replicas: 'per-site',
       command: ['sh', '-c', `printf ${mark} >> data/starts; exec sleep 1000000`],
       volumes: [{ name: volume, path: 'data' }],

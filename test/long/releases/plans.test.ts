@@ -24,7 +24,8 @@ afterAll(() => registry?.stop());
 async function plan(...words: string[]) {
   const { exitCode, stderr, stdout } = await rig.cli('plan', '-o', 'json', ...words);
   expect(stdout, stderr).not.toBe('');
-  return { exitCode, ...planResponseSchema.parse(JSON.parse(stdout)) };
+  const { preview: _, ...response } = JSON.parse(stdout);
+  return { exitCode, ...planResponseSchema.parse(response) };
 }
 
 /** The audit trails, the images and the blobs of all machines. */

@@ -46,7 +46,7 @@ test('diff shows the config that a rollback has restored, and apply replaces it'
   const diff = (dish: string) => attempt('diff -f -', menu(dish), web);
   expect(await diff('pie')).toMatchObject({
     exitCode: 1,
-    stdout: expect.stringMatching(/^- +DISH: soup\n\+ +DISH: pie\n.*^service\/web: replaces/ms),
+    stdout: expect.stringMatching(/^- +DISH: soup\n\+ +DISH: pie\n.*^web restarts at /ms),
   });
   expect((await diff('stew')).stdout).toMatch(/^- +DISH: soup\n\+ +DISH: stew$/m);
   expect((await diff('soup')).stdout).not.toContain('service/web');
