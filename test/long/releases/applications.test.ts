@@ -75,7 +75,13 @@ test('a project is built, seeded, updated, and operated at its offline site', as
   expect(await run('root', 'apply', '-f', 'shop')).toBe('application/shop unchanged\n');
   await untilVersion(1);
 
+  expect(await run('root', 'diff', '-f', 'shop')).toBe('');
   await write('web/page', 'second page\n');
+  const diff = await site.cli('--context', 'root', 'diff', '-f', 'shop');
+  expect([diff.exitCode, diff.stdout], diff.stderr).toEqual([
+    1,
+    expect.stringContaining('shop-web restarts at ulm'),
+  ]);
   await writeProject({ db, web });
   expect(await run('root', ...APPLY)).toBe(`application/shop changed
   service/shop-web changed
