@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 3cbadf7d83d274dc600d1420ecd687f4e25d55a098a5645c5728b52125b14b0b
+// e2235c87913cd88085fa0b747d8cc4ee9e2047255f5c76e8bca87027de5d16bb
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -668,6 +668,10 @@ export interface paths {
   "/v1/replicas/move": {
     /** Changes the address of a replica */
     post: operations["moveReplica"];
+  };
+  "/v1/replicas/audit": {
+    /** Adds an audit record that a voter could not commit while it led */
+    post: operations["addAuditRecord"];
   };
   "/v1/services/{name}/directory": {
     /** Returns the data that a replica needs to answer DNS queries for a service */
@@ -14242,6 +14246,46 @@ export interface operations {
       200: {
         content: {
           "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  addAuditRecord: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          action: string;
+          subject: string;
+          details: {
+            [key: string]: string;
+          };
+          sender: {
+            name: string;
+            token?: string;
+            address?: string;
+            parents?: string[];
+          };
+          origin: {
+            process: string;
+            number: number;
+            atMs: number;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
         };
       };
       default: {

@@ -41,6 +41,7 @@ import {
   MEMBER,
   refuseLostRights,
 } from './access/authentication.ts';
+import { ACTIONS_HEADER } from './access/forwarded-actions.ts';
 import { principalFromParent } from './access/forwarding.ts';
 import { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
@@ -276,12 +277,18 @@ function addHooks(
     const { config } = request.routeOptions;
     const isUser = !isBeforeToken(config);
     request.principal = isUser ? identify(request, context.addressOf?.(request.raw)) : ANONYMOUS;
+    const tellParent = () => {
+      if (isTrusted(request.raw) && !reply.raw.headersSent)
+        reply.raw.setHeader(ACTIONS_HEADER, request.backend.actionsHeader);
+    };
     request.backend = new UserBackend(components, {
       principal: config.access === 'certificate' ? MEMBER : request.principal,
       sender: () => senderOf(context, request),
       senderHeader: () => senderHeader(context, request),
       traceHeader: (child) => continueTraceAt(request.trace, child),
+      actionsChanged: tellParent,
     });
+    tellParent();
     if (!isUser) return;
     request.trace = beginTrace(context, request, reply, isTrusted(request.raw));
     checkRoute(request.principal, config);

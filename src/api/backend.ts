@@ -17,7 +17,13 @@ import type {
   ResourceRequest,
 } from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
-import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/views/audit.ts';
+import type {
+  AuditFilter,
+  AuditRecord,
+  AuditVerdict,
+  RecordedAction,
+  Sender,
+} from '../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
 import type { LongList } from '../core/model/views/long-list.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/views/readings-view.ts';
@@ -103,7 +109,14 @@ export interface Backend {
    * Deletes the volume's data wherever no instance needs it. Rejects with a CodedError. `owner` is
    * the service; see `volumeOwner`.
    */
-  deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome>;
+  deleteVolume(
+    owner: string,
+    name: string,
+    sender?: Sender,
+    idempotencyKey?: string,
+  ): Promise<RequestOutcome>;
+  /** Audits an action that changes no state here, even while the log accepts nothing. */
+  recordAction(action: RecordedAction, sender: Sender): Promise<void>;
   /** Events after this sequence number that are still kept, oldest first. */
   events(afterSequence: number): readonly EventView[];
   /**

@@ -214,6 +214,39 @@ describe("a cluster's own API", () => {
     expect((await call(root, '/v1/clusters/berlin/api/services')).status).toBe(404);
   });
 
+  test('each level records the actions that it forwards (audit/forwarded-actions)', async () => {
+    const path = '/v1/clusters/garching/api/clusters/lab/api/services/web';
+    await call(root, path, { method: 'PUT', body: service });
+    await call(root, `${path}/scale`, { body: { replicas: 3 } });
+    await call(root, '/v1/nodes/garching%2Fn1/cordon', { body: { cordoned: true } });
+    // A read, a dry run and a refused request leave no record.
+    await call(root, path);
+    await call(root, '/v1/clusters/garching/api/apply?dryRun=true', {
+      body: { resources: [service] },
+    });
+    await call(root, `${path}/scale`, { token: VIEWER, body: { replicas: 4 } });
+    expect(root.backend.recorded).toMatchObject([
+      { action: 'create', subject: 'service/web', details: { site: 'garching/lab' } },
+      { action: 'scale', subject: 'service/web', details: { site: 'garching/lab' } },
+      { action: 'cordon', subject: 'node/n1', details: { site: 'garching' } },
+    ]);
+    expect(garching.backend.recorded.map(({ details }) => details.site)).toEqual(['lab', 'lab']);
+  });
+
+  test('a write whose response is lost is recorded, but not one that was never sent', async () => {
+    root.backend.putChild('offline', 'cluster');
+    root.backend.dialling.set('garching', () => {
+      const [near, far] = connection();
+      far.once('data', () => far.end());
+      return Promise.resolve(near);
+    });
+    for (const site of ['offline', 'garching'])
+      await call(root, `/v1/clusters/${site}/api/services/web/stop?key=SECRET`, { body: {} });
+    expect(root.backend.recorded.map(({ details }) => details)).toEqual([
+      { request: 'POST /v1/services/web/stop', site: 'garching', outcome: 'unknown' },
+    ]);
+  });
+
   test('a viewer can read, but not write', async () => {
     expect((await call(root, '/v1/clusters/garching/api/status', { token: VIEWER })).status).toBe(
       200,

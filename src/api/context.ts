@@ -28,6 +28,7 @@ import type { ChildPeer } from '../core/model/messages/membership.ts';
 import type { OidcClient } from '../core/model/oidc.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import { validate } from '../core/model/validation.ts';
+import type { PendingAction } from '../core/model/views/audit.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/views/replicas.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { UserBackend } from './access/user-backend.ts';
@@ -96,6 +97,8 @@ export interface ReplicaGroup {
   renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates>;
   secrets(peer: ReplicaPeer): Promise<SealedSecrets>;
   move(peer: ReplicaPeer, body: unknown): Promise<void>;
+  /** Adds a record to the audit trail that a former leader could not commit. */
+  record(pending: PendingAction): Promise<void>;
 }
 
 export interface MintedToken {

@@ -48,6 +48,8 @@ export interface VolumeReplacement {
     | undefined;
   /** The volumes that have had their seed on another node (volumes/seed-once). */
   readonly seeded?: readonly string[] | undefined;
+  /** A file that is created once the data is in place, even if that happens after a restart. */
+  readonly receipt?: string | undefined;
 }
 
 /** The contents of volumes. A simulated node has none. */

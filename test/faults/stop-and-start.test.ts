@@ -74,5 +74,6 @@ test('files that are copied into a stopped service are there when it starts', as
     expect(logs).toMatch(/^ulm\/\S+ +\| read restored$/m);
   }
   expect(await succeed('--site', 'ulm', 'audit', 'list')).toMatch(/stop.*db.*start.*db/s);
+  expect(await succeed('audit', 'list')).toMatch(/stop.*db.*site: ulm.*start.*db.*site: ulm/s);
   expect(await succeed('logs', '--node', 'ulm/ulm')).toMatch(/Z info {2}up name=ulm/);
 }, 240_000);

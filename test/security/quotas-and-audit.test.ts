@@ -166,6 +166,15 @@ test('the audit trail names the user, the address and the parent, also for exec 
   expect(await records('action=cordon', 'east')).toMatchObject([
     { subject: 'node/east-2', sender: { address: '127.0.0.1', parents: ['root'] } },
   ]);
+  await cli('node', 'shell', 'east/east-2', '--', 'echo', 'hunter2');
+  for (const action of ['cordon', 'shell'])
+    expect(await records(`action=${action}`)).toMatchObject([
+      {
+        subject: 'node/east-2',
+        sender: { address: '127.0.0.1' },
+        changes: expect.arrayContaining([{ field: 'site', before: null, after: 'east' }]),
+      },
+    ]);
   const { stdout } = await cli('-n', 'shop', 'audit', 'list', 'service/agent');
   expect(stdout).toContain('+ spec.env.PASSWORD: (hidden)');
   expect(JSON.stringify(await records('limit=999'))).not.toContain('hunter2');

@@ -3,6 +3,7 @@
  * (volumes/replace-all-or-nothing). The steps are in volume-replacements.ts, which most nodes never
  * load.
  */
+
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import type { Assignment } from '../../core/model/messages/messages.ts';
 import { dataUserOf } from '../../data/core/application-data.ts';
 import { createReplacementHold, isHeldBy } from '../../data/core/holds.ts';
 import { removeFolder } from '../../io/remove-folder.ts';
+import { replaceFile } from '../../io/replace-file.ts';
 import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
 
@@ -96,6 +98,8 @@ export class DraftedVolumeFiles implements VolumeFiles {
         this.#finishing.set(application, plan);
         await applyReplacement(this.#directory, committed, plan);
         await this.#markReplaced(plan);
+        // A disk without space for the receipt must not keep the application stopped.
+        if (plan.receipt) await replaceFile(plan.receipt, '').catch(() => undefined);
         await endReplacement(this.#directory, committed);
       } catch (error) {
         if (error instanceof CodedError) throw error;

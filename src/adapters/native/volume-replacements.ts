@@ -40,6 +40,7 @@ const planSchema = z.object({
   omittedFolders: z.optional(z.array(z.string())),
   hostVolumes: z.optional(z.array(z.object({ name: z.string(), folders: z.array(z.string()) }))),
   seeded: z.optional(z.array(z.string())),
+  receipt: z.optional(z.string()),
 });
 
 interface CommittedPlan extends VolumeReplacement {

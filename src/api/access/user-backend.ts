@@ -26,11 +26,12 @@ import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest, ResourceRequest } from '../../core/model/requests.ts';
-import type { Sender } from '../../core/model/views/audit.ts';
+import type { RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
+import { listActions } from '../../core/orchestrator/audit/apply-audited.ts';
 import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import { type ChildCall, callChild } from '../../io/node-client.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -38,6 +39,7 @@ import { partsOf } from '../../services/applications/core/member-requests.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
+import { formatActions, listForwardedActions } from './forwarded-actions.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, scopeOfResource } from './needs.ts';
@@ -63,6 +65,7 @@ type Internal =
   | 'names'
   | 'serviceKeys'
   | 'applicationKeys'
+  | 'deleteVolume'
   | 'dialChild';
 
 export interface UserBackendComponents {
@@ -77,6 +80,8 @@ export interface UserBackendInit {
   readonly senderHeader: () => Record<string, string>;
   /** Builds the header that continues the request's trace at a child. */
   readonly traceHeader: (child: string) => Record<string, string>;
+  /** Called when `actionsHeader` has changed. */
+  readonly actionsChanged: () => void;
 }
 
 /**
@@ -88,6 +93,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   readonly #features: readonly ApiFeature[];
   readonly #init: UserBackendInit;
   readonly #pending = new WeakMap<Resource, ClientRequest>();
+  /** What the audit trail has about this request. */
+  readonly #actions: RecordedAction[] = [];
 
   constructor({ backend, features }: UserBackendComponents, init: UserBackendInit) {
     this.principal = init.principal;
@@ -289,9 +296,31 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.filter('services.read', this.#backend.volumes(), ({ name }) => scopeOfVolume(name));
   }
 
-  deleteVolume(owner: string, name: string) {
+  async deleteVolume(owner: string, name: string, idempotencyKey?: string) {
     const backend = this.#with('services.write', scopeOfVolume(owner));
-    return backend.deleteVolume(owner, name, this.#init.sender());
+    const subject = `volume/${owner}/${name}`;
+    const key = idempotencyKey && `${ownerKeyOf(this.principal)} ${subject} ${idempotencyKey}`;
+    const note = () => this.#noteActions([{ action: 'delete', subject, details: {} }]);
+    try {
+      const outcome = await backend.deleteVolume(owner, name, this.#init.sender(), key);
+      note();
+      return outcome;
+    } catch (error) {
+      // The deletion has begun, and finishes later.
+      if (error instanceof CodedError && error.code === 'unreachable') note();
+      throw error;
+    }
+  }
+
+  /** Call it once the user's permission for the action has been checked. */
+  readonly recordAction = (action: RecordedAction): Promise<void> => {
+    this.#noteActions([action]);
+    return this.#backend.recordAction(action, this.#init.sender() ?? { name: this.principal.name });
+  };
+
+  /** The value of `ACTIONS_HEADER`. */
+  get actionsHeader(): string {
+    return formatActions(this.#actions);
   }
 
   events(afterSequence: number) {
@@ -381,6 +410,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     const rights = limitedRightsOf(this.principal);
     const outcome = await this.#backend.submit(completed, key, this.#init.sender(), rights);
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
+    this.#noteActions(listActions(completed, outcome.value));
     for (const part of partsOf(request))
       for (const feature of this.#features) await feature.requestAccepted?.(this.principal, part);
     return outcome;
@@ -403,7 +433,19 @@ export class UserBackend implements Omit<Backend, Internal> {
       ...this.#init.traceHeader(child),
       ...forwardingHeaders(this.principal),
     };
-    return callChild((name) => backend.dialChild(name), { ...call, headers });
+    let isSent = false;
+    let response: IncomingMessage | undefined;
+    const dial = async (name: string) => {
+      const connection = await backend.dialChild(name);
+      isSent = !call.signal.aborted;
+      return connection.on('error', () => undefined); // it may break while the records are stored
+    };
+    try {
+      response = await callChild(dial, { ...call, headers });
+      return response;
+    } finally {
+      if (isSent) await Promise.all(listForwardedActions(call, response).map(this.recordAction));
+    }
   }
 
   /**
@@ -414,6 +456,11 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (this.child(name)?.kind !== 'node') throw new CodedError('not_found', `node ${name}`);
     return this.#backend.dialChild(name);
   };
+
+  #noteActions(actions: readonly RecordedAction[]): void {
+    this.#actions.push(...actions);
+    this.#init.actionsChanged();
+  }
 
   #isReplica(child: string): boolean {
     return this.#backend.status().group?.replicas.some(({ name }) => name === child) === true;

@@ -2,6 +2,7 @@
  * The replicas of this orchestrator. Each replica responds with its own view, even without a
  * leader. Replicas authenticate each other with their certificates.
  */
+
 import type { FastifyRequest } from 'fastify';
 import {
   issuedCertificatesSchema,
@@ -11,10 +12,11 @@ import {
   replicaRenewRequestSchema,
   sealedSchema,
 } from '../../core/model/messages/join.ts';
+import { pendingActionSchema } from '../../core/model/views/audit.ts';
 import { groupViewSchema } from '../../core/model/views/replicas.ts';
 import { type Api, type ReplicaGroup, submit } from '../context.ts';
-import { authenticatedPeer, JOIN_ERRORS } from '../membership.ts';
-import { nameParamsSchema, outcomeSchema, replicaRoleBodySchema } from '../schemas.ts';
+import { authenticatedPeer, JOIN_ERRORS, requireVoter } from '../membership.ts';
+import { emptySchema, nameParamsSchema, outcomeSchema, replicaRoleBodySchema } from '../schemas.ts';
 
 const tags = ['replicas'];
 
@@ -22,6 +24,25 @@ export function replicaRoutes(api: Api, group: ReplicaGroup): void {
   userRoutes(api, group);
   joinRoute(api, group);
   memberRoutes(api, group);
+  api.post(
+    '/v1/replicas/audit',
+    {
+      onRequest: async (request) => requireVoter(request, group, 'add audit records'),
+      schema: {
+        operationId: 'addAuditRecord',
+        summary: 'Adds an audit record that a voter could not commit while it led',
+        tags,
+        body: pendingActionSchema,
+        response: { 200: emptySchema },
+      },
+      config: {
+        access: 'certificate',
+        checksSenderFirst: true,
+        errors: ['certificate_refused', 'not_a_member', 'forbidden', 'unavailable'],
+      },
+    },
+    ({ body }) => group.record(body).then(() => ({})),
+  );
 }
 
 function userRoutes(api: Api, group: ReplicaGroup): void {

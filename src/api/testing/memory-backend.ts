@@ -18,6 +18,7 @@ import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/spec/self-organising.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { changeOf } from '../../core/model/spec/spec-change.ts';
+import type { RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
 import type { RebalancePlan } from '../../core/model/views/rebalance.ts';
 import type {
@@ -194,6 +195,9 @@ export class MemoryBackend implements Backend {
   decision = (wanted: number) => this.records.find(({ number }) => number === wanted) ?? null;
   rateLimitOf = (namespace: string) => rateLimitOf(this.#core.state, namespace);
   verifyDecisions = () => this.verdict;
+  readonly recorded: (RecordedAction & { readonly by: string })[] = [];
+  recordAction = async (action: RecordedAction, { name }: Sender) =>
+    void this.recorded.push({ ...action, by: name });
   audit = { list: () => [], verify: () => this.#core.state.audit.verify('') };
   rebalancePlan: RebalancePlan = { moves: [], skipped: [], end: 'balanced' };
   planRebalance = async () => ok(this.rebalancePlan);

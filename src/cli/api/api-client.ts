@@ -27,7 +27,7 @@ import {
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
-import { CodedError } from '../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { ConnectionView } from '../../core/model/messages/connections.ts';
 import type { LinkSettings } from '../../core/model/messages/link-settings.ts';
@@ -68,11 +68,16 @@ import {
   type VersionView,
   type VolumeView,
 } from '../../core/model/views/views.ts';
+import { HintedError } from '../hinted-error.ts';
 import { accept } from './accept.ts';
 import { joinNodePages, joinPages, type ListPage, type NamedItem, readPages } from './pages.ts';
 import { readServerSentEvents } from './sse.ts';
 import type { ApiTransport, StreamOptions } from './transport.ts';
 import { readChange, type WatchMessage } from './watch-messages.ts';
+
+/** Shorter than the time for which the transport repeats a request without a response. */
+const SLOW_RESPONSE_MS = 9_000;
+const DELETION_WAIT_MS = 120_000;
 
 export interface TokenRequest {
   readonly role: TokenRole;
@@ -304,8 +309,22 @@ export class ApiClient {
     );
   }
 
-  deleteVolume(name: string): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'DELETE', `/v1/volumes/${encodeURIComponent(name)}`);
+  async deleteVolume(name: string): Promise<ApplyOutcome> {
+    const path = `/v1/volumes/${encodeURIComponent(name)}`;
+    const headers = { 'idempotency-key': crypto.randomUUID() };
+    for (const startMs = performance.now(); ;) {
+      const sentMs = performance.now();
+      try {
+        return accept(outcomeSchema, await this.transport.json('DELETE', path, { headers }));
+      } catch (error) {
+        if (!(error instanceof CodedError) || error.code !== 'unreachable') throw error;
+        // After a timeout, the same request joins the deletion that is under way.
+        const isSlow = performance.now() - sentMs > SLOW_RESPONSE_MS;
+        if (isSlow && performance.now() - startMs < DELETION_WAIT_MS) continue;
+        const hint = `A deletion that has begun finishes by itself; ${this.transport.program} events shows when.`;
+        throw new HintedError(error.code, withoutTitle(error.code, error.message), [], hint);
+      }
+    }
   }
 
   /** The replicas as seen by the replica that responds. Works with or without a leader. */

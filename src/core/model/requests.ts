@@ -8,7 +8,7 @@ import type { LinkSettings } from './messages/link-settings.ts';
 import type { ChildKind } from './messages/membership.ts';
 import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
-import type { RecordedAction } from './views/audit.ts';
+import type { PendingAction, RecordedAction } from './views/audit.ts';
 import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
 /** Creates or updates the service. Does nothing if the service is unchanged. */
@@ -38,7 +38,7 @@ export type ClientRequest =
   | ServiceRequest
   | ResourceRequest
   /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
-  | ({ readonly type: 'recordAction' } & RecordedAction)
+  | ({ readonly type: 'recordAction'; readonly origin?: PendingAction['origin'] } & RecordedAction)
   /** Stops all instances and deletes the service. */
   | { readonly type: 'deleteService'; readonly name: string }
   | {

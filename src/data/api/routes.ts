@@ -1,7 +1,7 @@
 /** Volumes: folders that nodes keep for services. */
 
 import * as z from 'zod/mini';
-import { type Api, submit } from '../../api/context.ts';
+import { type Api, idempotencyKey, submit } from '../../api/context.ts';
 import { outcomeSchema, volumeListSchema, volumeParamsSchema } from '../../api/schemas.ts';
 import { nameSchema } from '../../core/model/spec/service.ts';
 
@@ -51,7 +51,7 @@ export function volumeRoutes(api: Api): void {
     },
     (request) => {
       const [owner = '', volume = ''] = request.params.name.split('/');
-      return request.backend.deleteVolume(owner, volume);
+      return request.backend.deleteVolume(owner, volume, idempotencyKey(request));
     },
   );
 }

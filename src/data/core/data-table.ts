@@ -268,7 +268,18 @@ export function pathOfNode({ child, node }: DataRecord): string {
 /** What a child says about data besides its name, id and state. Absent fields are undefined. */
 export function detailsOf(data: Omit<VolumeReport, 'id' | 'state'>) {
   const { backup, beforeUpdate, folders, isDisposable, node, paths, sizeBytes, wasEmptied } = data;
-  return { backup, beforeUpdate, folders, isDisposable, node, paths, sizeBytes, wasEmptied };
+  const { lastJob } = data;
+  return {
+    backup,
+    beforeUpdate,
+    folders,
+    isDisposable,
+    lastJob,
+    node,
+    paths,
+    sizeBytes,
+    wasEmptied,
+  };
 }
 
 /** Returns nothing for the data of services that were declared here. */

@@ -87,7 +87,15 @@ export function compareReports(
 function changeFrom(record: DataRecord, report: VolumeReport): RecordChange {
   // A node that has restarted reports no size until it has measured the data again.
   const { folders = record.folders, paths = record.paths, sizeBytes = record.sizeBytes } = report;
-  return { ...detailsOf(report), folders, paths, sizeBytes, state: stateAfter(record, report) };
+  const { lastJob = record.lastJob } = report;
+  return {
+    ...detailsOf(report),
+    folders,
+    lastJob,
+    paths,
+    sizeBytes,
+    state: stateAfter(record, report),
+  };
 }
 
 function stateAfter({ state }: DataRecord, report: VolumeReport): DataRecord['state'] {
@@ -136,6 +144,7 @@ export function recordVolumes(
   member.awaitsVolumeReport = undefined;
   state.volumes.childReported(child);
   const before = new Map(state.volumes.recordsAt(child).map((one) => [one.id, one.state]));
+  const endedJobs = new Set(state.volumes.recordsAt(child).map(({ lastJob }) => lastJob?.id));
   changeKnownData(state, [child], changes, () => applyReports(state, child, reports, atMs));
   for (const record of state.volumes.recordsAt(child).filter(hasId)) {
     const futureTimes = noteFutureTimes(record, referenceMs);
@@ -145,6 +154,12 @@ export function recordVolumes(
     if (record.state === 'missing' && !wasMissing)
       changes.event(subject, `is missing on ${child}`, 'warning');
     if (record.state === 'present' && wasMissing) changes.event(subject, `is back on ${child}`);
+    if (record.lastJob && !endedJobs.has(record.lastJob.id)) {
+      const { id, problem, title } = record.lastJob;
+      endedJobs.add(id);
+      if (problem === undefined) changes.event(subject, `${title} finished on ${child}`);
+      else changes.event(subject, `${title} failed on ${child}: ${problem}`, 'warning');
+    }
     if (isAdoptable(state, record)) adoptRecord(state, record, { atMs, mayBringData }, changes);
   }
   if (!member.cordoned) outdateRestoredCopies(state, child);

@@ -106,8 +106,7 @@ export class VolumePlacer {
       const user = userAt(name, kind, spec);
       if (user !== null) exclude.set(name, `still runs ${user}, which uses the same volumes`);
       const volume = deletingVolume(this.#state, owner, spec, name);
-      if (volume !== null)
-        exclude.set(name, `has started deleting it; to finish: tendril delete volume ${volume}`);
+      if (volume !== null) exclude.set(name, `is deleting the volume ${volume}`);
     }
     const homes = isNew ? this.#findHomes(spec, request, isEligible) : kept;
     if (!homes.ok) return homes;

@@ -180,7 +180,7 @@ test('no instance starts with a volume whose deletion has begun (state/exclusive
   site.request(db());
   expect(site.view('db-2')).toMatchObject({
     child: null,
-    reason: expect.stringContaining('to finish: tendril delete volume db/data'),
+    reason: expect.stringContaining('is deleting the volume db/data'),
   });
   // The user repeats the command after a failure.
   expect(site.request(begin)).toMatchObject({ ok: true });

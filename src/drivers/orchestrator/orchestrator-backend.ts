@@ -18,7 +18,7 @@ import type {
   ResourceRequest,
 } from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
-import type { AuditFilter, Sender } from '../../core/model/views/audit.ts';
+import type { AuditFilter, RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
 import type { LongList } from '../../core/model/views/long-list.ts';
 import { noticesOf } from '../../core/model/views/notices.ts';
@@ -41,7 +41,7 @@ import type {
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
 import { volumeViews } from '../../data/core/volume-requests.ts';
-import { deleteVolume, type VolumeDeletionComponents } from '../../data/node/volume-deletion.ts';
+import { type VolumeDeletionComponents, VolumeDeletions } from '../../data/node/volume-deletion.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
@@ -76,6 +76,7 @@ export interface BackendComponents
     VolumeDeletionComponents {
   readonly hooks: readonly (OutputHooks & RequestHooks)[];
   readonly dialChild: (child: string) => Promise<Duplex>;
+  readonly recordAction: (action: RecordedAction, sender: Sender) => Promise<void>;
   readonly metrics: (withServices: boolean) => Promise<string>;
   /** The positions of users, or null if the operator did not provide a file with them. */
   readonly positions: UserPositions | null;
@@ -90,6 +91,7 @@ export interface BackendInit {
 }
 
 export class OrchestratorBackend {
+  readonly deletions: VolumeDeletions;
   readonly #components: BackendComponents;
   readonly #init: BackendInit;
   readonly #checker: RequestChecker;
@@ -98,6 +100,10 @@ export class OrchestratorBackend {
 
   constructor(components: BackendComponents, init: BackendInit) {
     this.#components = components;
+    this.deletions = new VolumeDeletions(components, (child) => {
+      const view = this.child(child);
+      return view !== null && isConnected(view);
+    });
     this.#init = init;
     this.#authenticator = new Authenticator(components);
     this.#outputs = new InstanceOutputs(components);
@@ -241,11 +247,8 @@ export class OrchestratorBackend {
     return volumeViews(this.#state, this.#components.driver.core.referenceMs);
   }
 
-  deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome> {
-    return deleteVolume(this.#components, { owner, name, sender }, (child) => {
-      const view = this.child(child);
-      return view !== null && isConnected(view);
-    });
+  deleteVolume(owner: string, name: string, sender?: Sender, key?: string) {
+    return this.deletions.delete(owner, name, sender, key);
   }
 
   events(afterSequence: number): readonly EventView[] {
@@ -262,6 +265,10 @@ export class OrchestratorBackend {
 
   verifyDecisions(): ChainVerdict {
     return this.#state.decisions.verify(this.#state.firstEpoch);
+  }
+
+  recordAction(action: RecordedAction, sender: Sender): Promise<void> {
+    return this.#components.recordAction(action, sender);
   }
 
   readonly audit = {

@@ -16,6 +16,7 @@ import type { Relay } from '../../services/connections/node/relay.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
+import type { AuditOutbox } from './audit-outbox.ts';
 import { dialChild } from './dial-child.ts';
 import type { Logins } from './logins.ts';
 import type { Metrics } from './metrics.ts';
@@ -24,6 +25,7 @@ import type { ReplicaFeatures } from './replica-feature.ts';
 
 export interface ApiBackendComponents {
   readonly clock: Clock;
+  readonly outbox: Pick<AuditOutbox, 'record'>;
   readonly reserve: Pick<DiskReserve, 'isLow'>;
   readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica' | 'trustedFingerprints'>;
   readonly core: Pick<Orchestrator, 'viaOf' | 'viewContext'>;
@@ -75,6 +77,7 @@ export function createBackend(
       oidcUserOf: (token) => components.logins.userOf(token),
       verifySiteToken: (token, siteKey) =>
         identity.trustedFingerprints.some((one) => verifySiteToken(token, siteKey, one)),
+      recordAction: (action, sender) => components.outbox.record(action, sender),
       cipher: () => identity.cipher,
       metrics: async (withServices) => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped

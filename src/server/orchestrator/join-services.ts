@@ -4,6 +4,7 @@ import { peerOf } from '../../adapters/tls/secure-server.ts';
 import { hashSecret } from '../../adapters/tls/token-secret.ts';
 import type { JoinService, ReplicaGroup } from '../../api/context.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { PendingAction } from '../../core/model/views/audit.ts';
 import { findToken } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { replicaNamed } from '../../core/orchestrator/state/apply-replicas.ts';
@@ -133,7 +134,17 @@ export function createReplicaJoinService(
     renew: (peer, body) => rejections.watch(handler.renew(peer, body), peer.name),
     secrets: (peer) => handler.secrets(peer),
     move: (peer, body) => handler.move(peer, body),
+    record: (pending) => submitPending(driver, pending),
   };
+}
+
+/** Adds a record from the outbox of a replica to the audit trail. Rejects with a CodedError. */
+export async function submitPending(
+  driver: Pick<OrchestratorDriver, 'submit'>,
+  { sender, ...action }: PendingAction,
+): Promise<void> {
+  const outcome = await driver.submit({ type: 'recordAction', ...action }, undefined, sender);
+  if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
 }
 
 function brokerOf({ broker }: Profile): { readonly broker?: string } {

@@ -4,6 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { call } from '../../adapters/tls/call.ts';
 import { clientAddressOf } from '../../adapters/tls/client-address.ts';
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
 import { LeaderForwarding } from '../../adapters/tls/leader-forwarding.ts';
@@ -15,6 +16,7 @@ import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { OidcSettings } from '../../core/model/oidc.ts';
 import type { Position } from '../../core/model/spec/service.ts';
+import type { PendingAction } from '../../core/model/views/audit.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
@@ -32,6 +34,7 @@ import {
   createReplicaJoinService,
   type JoinServicesComponents,
   type JoinServicesInit,
+  submitPending,
 } from './join-services.ts';
 import { Logins } from './logins.ts';
 import type { ParentConnection } from './parent-connection.ts';
@@ -115,6 +118,7 @@ export class OrchestratorApi implements Subsystem {
     events.on('groupChanged', () => routing.groupChanged());
     events.on('peerReported', (replica) => router.peerReported(replica));
     events.on('streamRequested', (id) => void this.#serveParent(api, id));
+    this.#backend.deletions.start();
     this.#api = api;
     this.#router = router;
     this.#routing = routing;
@@ -144,6 +148,16 @@ export class OrchestratorApi implements Subsystem {
     await this.#router?.ensureLeader();
   }
 
+  /** Adds a record from the outbox to the trail, through the leader. Rejects with a CodedError. */
+  async commitAction(pending: PendingAction): Promise<void> {
+    const { core, driver, group, identity } = this.#components;
+    if (!core.leads && !group.leader) await this.ensureLeader();
+    if (core.leads) return submitPending(driver, pending);
+    if (!group.leader) throw new CodedError('no_quorum');
+    const [url, trust] = [group.dialUrl(group.leader), identity.replica];
+    await call({ url, method: 'POST', path: '/v1/replicas/audit', trust, body: pending });
+  }
+
   /** Starts the first instance of a service. Rejects with a `CodedError`. */
   async wakeService(name: string, near: Position | null): Promise<void> {
     const outcome = await this.#backend.submit({ type: 'wakeService', name, near });
@@ -163,6 +177,7 @@ export class OrchestratorApi implements Subsystem {
 
   stop(): Promise<void> {
     return closeAll([
+      () => this.#backend.deletions.stop(),
       () => this.#router?.close(),
       () => this.#api?.close(),
       () => this.#forwarding.reset(),

@@ -31,6 +31,7 @@ import type { NodeComponents, NodeSettings } from '../up/run-node.ts';
 import type { RunningAgent } from '../worker/agent.ts';
 import { taskHomeOf } from '../worker/container-runtimes.ts';
 import { LocalNode } from '../worker/local-node.ts';
+import { AuditOutbox } from './audit-outbox.ts';
 import { claimLead } from './claim-lead.ts';
 import { AdminToken } from './first-start.ts';
 import { OrchestratorApi } from './orchestrator-api.ts';
@@ -77,6 +78,10 @@ export async function startOrchestrator(
     ...replica,
     policyModule,
     positions,
+    outbox: new AuditOutbox(
+      { ...common, commit: (pending): Promise<void> => api.commitAction(pending) },
+      settings.directory,
+    ),
     claims: new PortClaims(common),
     rejections: new RejectionLog(clock, common.logger),
     streams: new ChildStreams({
@@ -132,6 +137,7 @@ export async function startOrchestrator(
   const stop = await startSubsystems([
     port.connections, // they end last: the others still answer over them while they stop
     reserve,
+    shared.outbox,
     parent,
     positions ?? {},
     policyModule ?? {},

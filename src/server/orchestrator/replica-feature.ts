@@ -26,6 +26,7 @@ import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
 import type { NodeSettings } from '../up/run-node.ts';
+import type { AuditOutbox } from './audit-outbox.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 
@@ -48,6 +49,7 @@ export interface ReplicaFeatureComponents {
   readonly streams: ChildStreams;
   readonly parent: ParentConnection;
   readonly relay: Relay;
+  readonly outbox: Pick<AuditOutbox, 'record'>;
   /** Shared, so that all transfers of a child together stay within its rate limit. */
   readonly pacer: DownloadPacer;
   readonly reserve: Pick<DiskReserve, 'isLow'>;

@@ -149,8 +149,7 @@ test.each([
   else await waitFor('the guardian resumes the till', () => !isFrozen());
   await box.startTendril();
   await waitFor('the till resumes', () => !isFrozen());
-  expect(await interrupted).toContain('the node may have restarted');
-  expect(await interrupted).toContain('hint: The job may not have finished');
+  expect(await interrupted).toMatch(/the node restarted before the job finished;\s+run\s+the/);
   await tendril(`volume verify till ${await takeSnapshot()}`);
   // The leftovers must not count as damage, which would cost a complete upload.
   expect(await sh('ls backups/till/*.password | wc -l')).toBe('1');
@@ -158,16 +157,22 @@ test.each([
 });
 
 test.each([
-  ['before', 'volumes/.drafts/till/data/sparse-files', 'current'],
-  ['after', 'volumes/.committed/till/replaced-1', 'saved'],
-])('volumes/replace-all-or-nothing: a power cut %s the commit', async (_, path, expected) => {
-  await saveAndChange();
-  await cutPowerInRestore(path);
-  await sh(MOUNT);
-  await box.startTendril();
-  await expectData(expected);
-  await waitFor('the draft is deleted', () => !exists('volumes/.drafts/till'));
-});
+  ['before', 'volumes/.drafts/till/data/sparse-files', 'current', 'failed .* is unchanged'],
+  ['after', 'volumes/.committed/till/replaced-1', 'saved', 'finished on ulm'],
+])(
+  'volumes/replace-all-or-nothing: a power cut %s the commit',
+  async (_, path, expected, outcome) => {
+    const id = await saveAndChange();
+    await cutPowerInRestore(path);
+    await sh(MOUNT);
+    await box.startTendril();
+    await expectData(expected);
+    await waitFor('an event has the outcome (backups/outcome-is-known)', async () =>
+      new RegExp(`restore of snapshot ${id} ${outcome}`).test(await tendril('events -o json')),
+    );
+    await waitFor('the draft is deleted', () => !exists('volumes/.drafts/till'));
+  },
+);
 
 test('a restore that a power cut has interrupted waits for a disk that is mounted late', async () => {
   await saveAndChange();

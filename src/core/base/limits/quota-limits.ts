@@ -4,7 +4,19 @@ export const quotaLimits = {
    * Total characters of all audit records. Protects the memory and the snapshots of an
    * orchestrator. At the limit, the user with the most audit data loses their oldest records.
    */
-  auditLength: 2 * 1024 * 1024,
+  auditLength: 8 * 1024 * 1024,
+  /**
+   * The part of that which one user's runs and objects may take. Protects the snapshots of an
+   * orchestrator that programs keep busy.
+   */
+  frequentAuditLength: 2 * 1024 * 1024,
+  /**
+   * Audit records that wait for the log on one replica. Protects its disk. At the limit, the user
+   * with the most loses their oldest one to the node's log.
+   */
+  pendingAuditRecords: 2_000,
+  /** The actions that a site lists in one response. Protects the size of the response's headers. */
+  forwardedActionsBytes: 8 * 1024,
   /**
    * Separate hash chains in the audit trail, normally one per user. Protects the size of snapshots.
    * Users beyond the limit share one chain.

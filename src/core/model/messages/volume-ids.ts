@@ -90,11 +90,19 @@ const volumeReportSchema = z.strictObject({
       undo: z.optional(undoSnapshotSchema),
     }),
   ),
+  /** The last restore, import or copy that has ended. Each orchestrator reports it in an event. */
+  lastJob: z.optional(
+    z.strictObject({
+      id: boundedString(32),
+      title: boundedString(32),
+      problem: z.optional(boundedString(limits.backupProblemLength)),
+    }),
+  ),
   /** From a cluster, with `backup`: the path from that cluster to the volume's node. */
   node: z.optional(boundedString(limits.nodePathLength).check(z.regex(/^[a-z0-9/-]+$/))),
 });
 export type VolumeReport = z.output<typeof volumeReportSchema>;
-export type BackupReport = Pick<VolumeReport, 'backup' | 'beforeUpdate'>;
+export type BackupReport = Pick<VolumeReport, 'backup' | 'beforeUpdate' | 'lastJob'>;
 export const volumeReportsSchema = z
   .array(volumeReportSchema)
   .check(maxItems(limits.reportedVolumes));

@@ -19,11 +19,21 @@ export type Sender = z.output<typeof senderSchema> & {
 };
 
 /** An action that is audited although it changes no state, such as `exec`. */
-export interface RecordedAction {
-  readonly action: string;
-  readonly subject: string;
-  readonly details: Readonly<Record<string, string>>;
-}
+export const recordedActionSchema = z.object({
+  action: z.string(),
+  subject: z.string(),
+  details: z.record(z.string(), z.string()),
+});
+export type RecordedAction = z.output<typeof recordedActionSchema>;
+
+/** An action that has taken place, and whose record waits for the log. */
+export const pendingActionSchema = z.object({
+  ...recordedActionSchema.shape,
+  sender: senderSchema,
+  /** Each process of an orchestrator has a random id, and numbers its records. */
+  origin: z.object({ process: z.string(), number: z.int(), atMs: z.number() }),
+});
+export type PendingAction = z.output<typeof pendingActionSchema>;
 
 /** Stands for a value that may be a secret. */
 export const HIDDEN_VALUE = '(hidden)';

@@ -1,7 +1,9 @@
 /** Adds the records for a request to the audit trail while its log entry is applied. */
 
-import type { ClientRequest } from '../../model/requests.ts';
-import type { Sender } from '../../model/views/audit.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { ClientRequest, RequestOutcome } from '../../model/requests.ts';
+import type { RecordedAction, Sender } from '../../model/views/audit.ts';
+import type { AuditedAction } from '../requests/definition.ts';
 import { refuseRequest } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { RequestResult } from '../state/changes.ts';
@@ -40,28 +42,50 @@ export function applyAudited(
   run: () => RequestResult,
 ): RequestResult {
   if (tip) state.audit.witness(tip, state.firstEpoch);
+  const origin = request.type === 'recordAction' ? request.origin : undefined;
+  if (origin && !state.audit.admit(origin)) return run();
   // The API has checked the token, but its revocation may have been on its way into the log.
-  if (!sender.parents && state.revocations.includes(sender.token ?? ''))
+  if (!origin && !sender.parents && state.revocations.includes(sender.token ?? ''))
     return refuseRequest('token_unknown', '');
   const definition = definitionOf(request);
   const actions = [definition.audit(request)].flat();
   const before = actions.map(({ read }) => read?.(state));
   const answer = run();
   if (!answer.ok) return answer;
-  const chain = definition.isFrequent ? `${sender.name}, runs and objects` : sender.name;
-  for (const [index, { action, details, read, subject }] of actions.entries()) {
-    const effect = answer.value.effects?.[index] ?? answer.value.effect;
-    if (effect === 'unchanged') continue;
+  // What sites report has a chain of its own, so that a stolen one cannot displace other records.
+  const isAtSite = request.type === 'recordAction' && origin && 'site' in request.details;
+  const suffix = definition.isFrequent ? ', runs and objects' : isAtSite ? ', at sites' : '';
+  const maxLength = definition.isFrequent ? limits.frequentAuditLength : Infinity;
+  for (const { action, details, index, read, subject } of keepEffective(actions, answer.value)) {
     const { changes, unlisted } = differenceOf(before[index], read ? read(state) : details);
     const content = {
-      atMs,
+      atMs: origin?.atMs ?? atMs,
       sender,
-      action: action ?? (effect === 'created' ? 'create' : 'change'),
+      action,
       subject: shortened(subject),
       changes,
       unlisted,
     };
-    state.audit.append(chain, content, state.firstEpoch);
+    state.audit.append(sender.name + suffix, content, state.firstEpoch, maxLength);
   }
   return answer;
+}
+
+/** The records that a request has left, without the changed fields of resources. */
+export function listActions(request: ClientRequest, outcome: RequestOutcome): RecordedAction[] {
+  const actions = [definitionOf(request).audit(request)].flat();
+  return keepEffective(actions, outcome).map(({ action, details, subject }) => {
+    const { changes } = differenceOf(undefined, details);
+    const fields = changes.map(({ after, field }) => [field, after ?? '']);
+    return { action, subject: shortened(subject), details: Object.fromEntries(fields) };
+  });
+}
+
+function keepEffective(actions: readonly AuditedAction[], outcome: RequestOutcome) {
+  return actions.flatMap((one, index) => {
+    const effect = outcome.effects?.[index] ?? outcome.effect;
+    const action = one.action ?? (effect === 'created' ? 'create' : 'change');
+    const { details, read, subject } = one;
+    return effect === 'unchanged' ? [] : { action, details, index, read, subject };
+  });
 }

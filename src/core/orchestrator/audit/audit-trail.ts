@@ -8,6 +8,8 @@
  *  - audit/fair-retention: The records have at most `limits.auditLength` characters. Only the
  *    longest chain loses records, so other users cannot displace a chain that has at most an equal
  *    share.
+ *  - audit/recorded-once: A record that has waited for the log is added once, however often it is
+ *    sent.
  *  - audit/no-secrets: No record contains a secret (difference.ts).
  */
 
@@ -15,7 +17,12 @@ import { namespaceOfSubject, relativeSubject } from '../../access/audit-subjects
 import { must } from '../../base/assert.ts';
 import { minBy } from '../../base/collections/min-by.ts';
 import { limits } from '../../base/limits/limits.ts';
-import type { AuditFilter, AuditRecord, AuditVerdict } from '../../model/views/audit.ts';
+import type {
+  AuditFilter,
+  AuditRecord,
+  AuditVerdict,
+  PendingAction,
+} from '../../model/views/audit.ts';
 import type { ChainLink } from '../../model/views/decisions.ts';
 import {
   type ChainEnds,
@@ -37,6 +44,8 @@ export interface StoredAudit {
   /** The name of the chain with the newest record. */
   readonly newest: string;
   readonly chains: readonly (ChainEnds & { name: string; records: readonly SealedRecord[] })[];
+  /** For each recent `origin.process`, the number of its last record. */
+  readonly origins?: readonly (readonly [string, number])[];
 }
 
 interface UserChain {
@@ -51,6 +60,7 @@ const SHARED_CHAIN = 'other users';
 export class AuditTrail {
   readonly #hash: Hash;
   readonly #chains = new Map<string, UserChain>();
+  #origins = new Map<string, number>();
   #count = 0;
   #newest = '';
   #length = 0;
@@ -64,7 +74,17 @@ export class AuditTrail {
     return tip && { chain: this.#newest, number: tip.number, hash: tip.hash };
   }
 
-  append(wanted: string, content: AuditContent, epoch: string): void {
+  /** Whether the record is new (audit/recorded-once). From now on, it is not. */
+  admit({ number, process }: PendingAction['origin']): boolean {
+    if (number <= (this.#origins.get(process) ?? 0)) return false;
+    this.#origins.delete(process);
+    this.#origins.set(process, number);
+    const [oldest = ''] = this.#origins.keys();
+    if (this.#origins.size > limits.auditChains) this.#origins.delete(oldest);
+    return true;
+  }
+
+  append(wanted: string, content: AuditContent, epoch: string, maxLength = Infinity): void {
     const hasCapacity = this.#chains.has(wanted) || this.#chains.size < limits.auditChains;
     this.#newest = hasCapacity ? wanted : SHARED_CHAIN;
     this.#count += 1;
@@ -73,6 +93,8 @@ export class AuditTrail {
       canonicalText(content, this.#count, link, before),
     );
     this.#grow(chain, lengthOf(sealed));
+    while (this.#newest === wanted && chain.length > maxLength)
+      this.#grow(chain, -lengthOf(chain.links.dropOldest()));
     while (this.#length > limits.auditLength) {
       const longest = must(
         minBy([...this.#chains.values()], ({ length }) => -length),
@@ -93,8 +115,16 @@ export class AuditTrail {
   /** The records that match the filter, oldest first. */
   list(filter: AuditFilter): AuditRecord[] {
     const found = [...this.#chains.values()]
-      .flatMap(({ links }) => links.all().map(recordOf))
-      .filter((record) => matches(record, filter))
+      .flatMap(({ links }) => {
+        const records: AuditRecord[] = [];
+        // Parsing a full trail would block the orchestrator for each poll of a dashboard.
+        for (const sealed of filter.after === undefined ? links.all().reverse() : links.all()) {
+          if (records.length >= filter.limit) break;
+          const record = recordOf(sealed);
+          if (matches(record, filter)) records.push(record);
+        }
+        return records;
+      })
       .sort((a, b) => a.number - b.number);
     const from = filter.after === undefined ? Math.max(0, found.length - filter.limit) : 0;
     return found.slice(from, from + filter.limit);
@@ -118,12 +148,14 @@ export class AuditTrail {
       ...links.ends,
       records: links.all(),
     }));
-    return { count: this.#count, newest: this.#newest, chains };
+    const origins = [...this.#origins];
+    return { count: this.#count, newest: this.#newest, chains, ...(origins[0] && { origins }) };
   }
 
   restore(stored: StoredAudit): void {
     this.#chains.clear();
     this.#length = 0;
+    this.#origins = new Map(stored.origins);
     this.#count = stored.count;
     this.#newest = stored.newest;
     for (const { name, records, ...ends } of stored.chains) {

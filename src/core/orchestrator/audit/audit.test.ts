@@ -126,6 +126,40 @@ describe('the audit trail', () => {
     });
   });
 
+  it('keeps 90 days of 200 records each, beside programs that send runs without end', () => {
+    const state = new OrchestratorState((text) => String(text.length).padStart(64, '0'));
+    const sender = { name: 'alexandra', token: '3d2c7e3401', address: '198.51.100.123' };
+    const image = (tag: number) => ({ spec: { image: `registry.example.org/shop/till:1.${tag}` } });
+    for (let at = 0; at < 90 * 200; at++) {
+      const atMs = 1.8e12 + at * 432_000;
+      const change = at % 4 === 0 && differenceOf(image(at), image(at + 1));
+      const fields = change || differenceOf(undefined, { program: 'psql', site: 'heidelberg' });
+      const content = { atMs, sender, action: 'change', subject: 'service/shop-till', ...fields };
+      state.audit.append('alexandra', content, '');
+      state.audit.append('runs', content, '', limits.frequentAuditLength);
+    }
+    const [own, runs] = state.audit.verify('').chains;
+    expect(own).toMatchObject({ records: 18_000, dropped: 0 });
+    expect(runs?.dropped).toBeGreaterThan(10_000);
+    expect(state.audit.list({ limit: 2 }).map(({ number }) => number)).toEqual([35_999, 36_000]);
+  });
+
+  it('adds a late record with its own date, also for a revoked token (audit/recorded-once)', () => {
+    let { state } = new TestOrchestrator().core;
+    state.revocations = ['stolen'];
+    const send = (number: number) => {
+      const origin = { process: 'p', number, atMs: number };
+      const action = { action: 'shell', subject: 'node/n1', details: {} };
+      const request = { type: 'recordAction', ...action, origin } as const;
+      const audit = { sender: { name: 'ann', token: 'stolen' } };
+      apply(state, { atMs: 1_000, command: { type: 'request', request, audit } });
+    };
+    for (const number of [1, 1, 2]) send(number);
+    state = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(state)), INIT.hash);
+    for (const number of [1, 2, 3]) send(number);
+    expect(state.audit.list({ limit: 9 }).map(({ atMs }) => atMs)).toEqual([1, 2, 3]);
+  });
+
   it('lets users beyond the limit share a chain', () => {
     const trail = new AuditTrail((text) => String(text.length));
     const content = {

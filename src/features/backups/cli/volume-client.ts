@@ -11,7 +11,7 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
-import { CodedError } from '../../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import {
   type ByteStream,
   type NodeCall,
@@ -86,7 +86,13 @@ export class VolumeClient {
   /** Starts a job, sends it `input`, and waits for its end. Rejects with the job's error. */
   async runJob(action: JobAction, input?: ByteStream): Promise<VolumeJob> {
     const id = randomBytes(16).toString('hex');
-    let job = await this.#call(START_JOB, { ...this.target, action, id });
+    const events = `${this.transport.program} events`;
+    const hasEvent = ['copy', 'restore', 'import'].includes(action.type);
+    let job = await this.#call(START_JOB, { ...this.target, action, id }).catch((error) => {
+      if (!hasEvent || !isLost(error)) throw error;
+      const hint = `If the ${action.type} has begun, ${events} shows its outcome.`;
+      throw new HintedError(error.code, withoutTitle(error.code, error.message), [], hint);
+    });
     const reference = { ...this.target, id, on: job.on };
     let status = job.step;
     const progress = showProgress(this.#shell.stderr, () => ({
@@ -100,17 +106,7 @@ export class VolumeClient {
           job = await call();
           [status, isAnswered] = [job.step, true];
         } catch (error) {
-          const code = error instanceof CodedError ? error.code : null;
-          if (code === 'not_found' && String(error).includes('the job;'))
-            throw new HintedError(
-              code,
-              `the ${action.type} job on ${job.on}; the node may have restarted`,
-              [],
-              action.type === 'restore' || action.type === 'import'
-                ? 'The data may have been replaced already. Check it before you try again, and note the newest before-restore snapshot in tendril volume snapshots, which would have the earlier data.'
-                : 'The job may not have finished. Check the data, and run the command again.',
-            );
-          if (code !== 'unreachable' && code !== 'unavailable') throw error;
+          if (!isLost(error)) throw error;
           status = `${job.on} is not responding; the job continues if the node is up`;
           await sleep(RETRY_MS);
         }
@@ -126,7 +122,10 @@ export class VolumeClient {
       while (job.state === 'running') await follow(() => this.#call(READ_JOB, reference));
     } finally {
       progress.end();
-      if (this.#shell.interrupted.aborted && !input) this.warn(`the job continues on ${job.on}`);
+      if (this.#shell.interrupted.aborted && !input)
+        this.warn(
+          `the job continues on ${job.on}${hasEvent ? `; ${events} shows its outcome` : ''}`,
+        );
     }
     for (const warning of job.warnings) this.warn(warning);
     if (job.error) throw new CodedError(job.error.code, job.error.what);
@@ -147,6 +146,11 @@ export class VolumeClient {
       await this.transport.json(call.method, targetOf(call, input), options),
     );
   }
+}
+
+function isLost(error: unknown): error is CodedError {
+  const codes = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
+  return error instanceof CodedError && codes.includes(error.code);
 }
 
 /** The last chunk is empty. */

@@ -1,4 +1,4 @@
-/** A job that an operator has started. It continues without the link, but not after a restart. */
+/** A job that an operator has started. It continues without the link. */
 import { PassThrough } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
 import { fileFailure } from '../../../adapters/shared/linux/io-errors.ts';
@@ -15,6 +15,8 @@ import type { VolumeSnapshot } from '../core/snapshot.ts';
 const WAIT_MS = 4_000;
 
 export interface JobProgress {
+  /** See `VolumeReplacement`. */
+  readonly receipt?: string;
   step(text: string): void;
   warn(text: string): void;
   taken(snapshot: VolumeSnapshot): void;
@@ -33,6 +35,7 @@ export function toCodedError(error: unknown): CodedError {
 export class RunningJob implements JobProgress {
   readonly view: VolumeJob;
   readonly application: string;
+  readonly receipt: string;
   readonly #clock: Clock;
   readonly #ended = new Condition();
   readonly #input = new PassThrough().on('error', () => undefined);
@@ -40,22 +43,32 @@ export class RunningJob implements JobProgress {
   #written: Promise<unknown> = Promise.resolve();
   #cancelTimeout = () => {};
 
-  constructor(clock: Clock, id: string, application: string) {
+  constructor(
+    clock: Clock,
+    { id, application, receipt }: Record<'id' | 'application' | 'receipt', string>,
+  ) {
     this.application = application;
+    this.receipt = receipt;
     this.#clock = clock;
     this.view = { id, on: '', state: 'running', step: 'queued', warnings: [] };
   }
 
-  /** Never rejects. */
-  async run(work: () => Promise<unknown>): Promise<void> {
+  /** Never rejects. Clients see the outcome only after `store` has settled. */
+  async run(
+    work: () => Promise<unknown>,
+    store: (view: VolumeJob) => Promise<void>,
+  ): Promise<void> {
+    let outcome: Pick<VolumeJob, 'error' | 'state'> = { state: 'succeeded' };
     try {
+      await store(this.view);
       await work();
-      this.view.state = 'succeeded';
     } catch (error) {
       const { code, message } = toCodedError(error);
-      this.view.state = 'failed';
-      this.view.error = { code, what: reportedReason(withoutTitle(code, message)) };
+      const what = reportedReason(withoutTitle(code, message));
+      outcome = { state: 'failed', error: { code, what } };
     }
+    await store({ ...this.view, ...outcome });
+    Object.assign(this.view, outcome);
     this.#cancelTimeout();
     this.#input.destroy();
     this.#ended.notifyAll();

@@ -16,6 +16,7 @@ import { COPY_DESTINATIONS } from '../../../core/model/spec/volume.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { systemCode } from '../../../io/system-code.ts';
+import { jobActionSchema, volumeJobSchema } from '../core/node-calls.ts';
 import { sortNewestFirst } from '../core/policy.ts';
 import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
 import type { OpenedCopy } from '../ports/snapshot-copies.ts';
@@ -26,7 +27,16 @@ const { id: snapshotId, repository: repositoryId } = snapshotSchema.shape;
 
 const undoPointFields = { snapshot: snapshotId, programs: z.array(z.string()) };
 
+const storedJobSchema = z.object({
+  name: z.string(),
+  action: jobActionSchema,
+  view: volumeJobSchema,
+});
+export type StoredJob = z.output<typeof storedJobSchema>;
+
 const indexSchema = z.object({
+  /** The latest jobs, in the order of their last change. */
+  jobs: z.optional(z.array(storedJobSchema)),
   /** The latest policy, and the names of the data that it covers, which outlast the instances. */
   orders: z.optional(z.array(backupOrderSchema)),
   data: z._default(z.array(z.string()), () => []),

@@ -1,7 +1,7 @@
 /** The backups of all applications on a node, and the jobs that operators start there. */
 
 import { setMaxListeners } from 'node:events';
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { thaw } from '../../../adapters/native/linux/freeze.ts';
 import { unreachable } from '../../../core/base/assert.ts';
@@ -24,6 +24,7 @@ import type {
 import { type BackupComponents, LocalApplication, listDataNames } from './application.ts';
 import { BackupRunner } from './backup-runner.ts';
 import { RunningJob } from './job.ts';
+import { concludeJob, reportLastJob, storeJob } from './job-outcomes.ts';
 import { LocalSnapshots } from './local-snapshots.ts';
 import { restoreSnapshot } from './restore.ts';
 import { findMainPids, findTaskPids } from './take-snapshot.ts';
@@ -69,16 +70,28 @@ export class NodeBackups {
 
   /** Of several applications that write to a volume, one that backs it up reports. */
   findStatus(data: VolumeReport): BackupReport | undefined {
-    const all = [...this.#applications.values()].flatMap(({ runner, updates }) => {
+    const all = [...this.#applications.values()].flatMap(({ application, runner, updates }) => {
       const backup = runner.statusOf(data);
-      return backup ? { backup, ...updates.report() } : [];
+      return backup
+        ? { backup, ...updates.report(), ...reportLastJob(application, data.name) }
+        : [];
     });
     return all.find(({ backup }) => !backup.exemption) ?? all[0];
   }
 
   /** Reads what an earlier process has left. */
   async open(): Promise<void> {
-    for (const name of await readdir(this.#init.directory).catch(() => [])) await this.#load(name);
+    for (const name of await readdir(this.#init.directory).catch(() => [])) {
+      const { application } = await this.#load(name);
+      for (const stored of application.snapshots.index.jobs ?? []) {
+        const { action, view } = stored;
+        if (this.#jobs.has(`${stored.name} ${view.id}`)) continue;
+        const job = this.#addJob(name, stored.name, view.id);
+        Object.assign(job.view, view);
+        if (view.state === 'running')
+          void this.#run(job, stored, () => concludeJob(application, action, job));
+      }
+    }
     this.#isThawDue = true;
   }
 
@@ -116,7 +129,6 @@ export class NodeBackups {
 
   startJob(order: JobOrder): VolumeJob {
     const { action, id, layout, name } = order;
-    const { agent, clock, logger } = this.#components;
     const known = this.#jobs.get(`${name} ${id}`);
     if (known) return known.view;
     if (!layout) throw new CodedError('invalid_request', 'a job needs a layout');
@@ -128,25 +140,15 @@ export class NodeBackups {
     );
     if (running.length >= backupLimits.runningVolumeJobs)
       throw new CodedError('limit_reached', 'too many jobs are waiting for these volumes');
-    for (const [key, { view }] of this.#jobs)
-      if (this.#jobs.size >= backupLimits.volumeJobs && view.state !== 'running')
-        this.#jobs.delete(key);
-    const job = new RunningJob(clock, id, application);
-    this.#jobs.set(`${name} ${id}`, job);
-    void job
-      .run(() => this.#perform(order, layout, job).finally(() => agent.volumes.refresh()))
-      .then(() => {
-        const outcome = job.view.error?.code ?? 'succeeded';
-        logger.info({ application, action: action.type, outcome }, 'a volume job ended');
-      });
+    const job = this.#addJob(application, name, id);
+    void this.#run(job, order, () => this.#perform(order, layout, job));
     return job.view;
   }
 
   findJob({ id, name }: JobReference): RunningJob {
     const job = this.#jobs.get(`${name} ${id}`);
     if (job) return job;
-    const advice = 'the node may have restarted, so check the data and run the command again';
-    throw new CodedError('not_found', `the job; ${advice}`);
+    throw new CodedError('not_found', `the job on ${this.#init.node}; see tendril events`);
   }
 
   listSnapshots(application: string): SnapshotList {
@@ -169,6 +171,39 @@ export class NodeBackups {
   /** Kills the running programs, which also resumes frozen instances. */
   stop(): void {
     this.#stopped.abort(new CodedError('unavailable', 'tendril is stopping on the node'));
+  }
+
+  #addJob(application: string, name: string, id: string): RunningJob {
+    for (const [key, { view }] of this.#jobs)
+      if (this.#jobs.size >= backupLimits.volumeJobs && view.state !== 'running')
+        this.#jobs.delete(key);
+    const receipt = join(this.#init.directory, application, `${id}.replaced`);
+    const job = new RunningJob(this.#components.clock, { application, id, receipt });
+    this.#jobs.set(`${name} ${id}`, job);
+    return job;
+  }
+
+  async #run(
+    job: RunningJob,
+    { action, name }: Pick<JobOrder, 'action' | 'name'>,
+    work: () => Promise<unknown>,
+  ): Promise<void> {
+    const { agent, logger, signal } = this.#components;
+    const { application } = job;
+    const store = async (view: VolumeJob) => {
+      // The next process finds out how far a job has come that this one had to abort.
+      if (signal.aborted) return;
+      await storeJob((await this.#load(application)).application, { action, name, view });
+      if (view.state !== 'running') await rm(job.receipt, { force: true });
+    };
+    // A full disk must not prevent the job that frees space.
+    await job.run(
+      () => work().finally(() => agent.volumes.refresh()),
+      (view) => store(view).catch(() => undefined),
+    );
+    const outcome = job.view.error?.code ?? 'succeeded';
+    logger.info({ application, action: action.type, outcome }, 'a volume job ended');
+    await agent.volumes.refresh();
   }
 
   async #perform(

@@ -297,7 +297,7 @@ export function replaceData(
 ): Promise<void> {
   const { components, name, snapshots } = application;
   const { agent, signal } = components;
-  const plan = { ...folders, application: name };
+  const plan = { ...folders, application: name, receipt: progress.receipt };
   let isSaving = false;
   const replace = async (save?: () => Promise<unknown>) => {
     isSaving = false;

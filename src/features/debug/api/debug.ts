@@ -6,15 +6,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import type { Api, RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
 import { flag, integerText, nameParamsSchema } from '../../../api/schemas.ts';
-import { senderOf } from '../../../api/sender.ts';
 import { superviseWebSocket } from '../../../api/web-sockets.ts';
-import type { Principal } from '../../../core/access/principal.ts';
 import { namespaceOfTarget } from '../../../core/access/scopes.ts';
 import type { ErrorCode } from '../../../core/model/errors.ts';
-import type { Sender } from '../../../core/model/views/audit.ts';
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import {
   type DebugAction,
@@ -77,8 +75,7 @@ function streamsOf(query: z.output<typeof shellQuerySchema>) {
 export type ServeDebugSession = (
   request: IncomingMessage,
   order: DebugOrder,
-  sender: Sender | undefined,
-  principal: Principal,
+  user: UserBackend,
 ) => Promise<void>;
 
 export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSession): void {
@@ -94,7 +91,7 @@ export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSe
     if (!isUpgrade(request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
     superviseWebSocket(context, reply);
     const order = { instance, action, actor: principal.name, trace: request.trace?.context };
-    await serve(request.raw, order, senderOf(context, request), principal);
+    await serve(request.raw, order, request.backend);
     reply.hijack();
   };
 

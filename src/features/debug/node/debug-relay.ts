@@ -8,16 +8,19 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
+import { ACTIONS_HEADER } from '../../../api/access/forwarded-actions.ts';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { contextFromParent, type TraceContext } from '../../../core/model/trace.ts';
-import type { Sender } from '../../../core/model/views/audit.ts';
+import type { RecordedAction } from '../../../core/model/views/audit.ts';
 import { listHostPermissions } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { contextBelow } from '../../../core/orchestrator/state/open-traces.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { AuditOutbox } from '../../../server/orchestrator/audit-outbox.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
 import {
   chooseTarget,
@@ -40,7 +43,8 @@ import {
 export interface DebugRelayComponents {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'viewContext'>;
-  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'recordHop' | 'submit'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'recordHop'>;
+  readonly outbox: Pick<AuditOutbox, 'record'>;
   readonly relay: Pick<Relay, 'openStream'>;
 }
 
@@ -61,18 +65,21 @@ export class DebugRelay {
    * Upgrades the request, or throws a `CodedError`. `written.instance` is the name as the user
    * wrote it.
    */
-  serveUser(
+  async serveUser(
     request: IncomingMessage,
     written: DebugOrder,
-    sender: Sender | undefined,
-    principal: Principal,
-  ): void {
-    const [target, order] = this.#resolve(written, principal);
+    backend: UserBackend,
+  ): Promise<void> {
+    const [target, order] = this.#resolve(written, backend.principal);
+    await this.#record(target, order, backend.recordAction);
+    const addHeader = (lines: string[]) =>
+      lines.push(`${ACTIONS_HEADER}: ${backend.actionsHeader}`);
+    this.#webSockets.on('headers', addHeader);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
       void user.send(chosenFrame(target));
-      this.#open(target, order, sender)
+      this.#open(target, order)
         .then((opened) => {
           stream = opened;
           if (user.isOpen) webSocket.once('close', () => reset(opened));
@@ -83,6 +90,7 @@ export class DebugRelay {
         .catch((error: unknown) => user.send(failureFrame(codedOf(error, target.child))))
         .finally(() => user.close());
     });
+    this.#webSockets.off('headers', addHeader);
   }
 
   #resolve(written: DebugOrder, principal: Principal): [DebugTarget, DebugOrder] {
@@ -108,11 +116,12 @@ export class DebugRelay {
       const context = this.#context();
       const target = chooseTarget(context, findForParent(context.state, order.instance), order);
       await writeFrame(parent, chosenFrame(target));
-      const child = await this.#open(target, {
-        ...order,
-        actor: `${order.actor} of the parent`,
-        trace: order.trace && contextFromParent(order.trace),
-      });
+      const actor = `${order.actor} of the parent`;
+      const own = { ...order, actor, trace: order.trace && contextFromParent(order.trace) };
+      await this.#record(target, own, (one) =>
+        this.#components.outbox.record(one, { name: actor }),
+      );
+      const child = await this.#open(target, own);
       if (parent.destroyed) reset(child);
       else join(parent, child);
     } catch (error) {
@@ -121,9 +130,8 @@ export class DebugRelay {
     }
   }
 
-  async #open(target: DebugTarget, order: DebugOrder, sender?: Sender): Promise<Duplex> {
+  async #open(target: DebugTarget, order: DebugOrder): Promise<Duplex> {
     const { child, instance, path } = target;
-    this.#record({ ...order, instance }, sender ?? { name: order.actor });
     const trace = this.#continueTrace(target, order);
     const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path, trace }) };
     return (await this.#components.relay.openStream(child, headers)).stream;
@@ -148,7 +156,11 @@ export class DebugRelay {
     return context;
   }
 
-  #record({ action, actor, instance }: DebugOrder, sender: Sender): void {
+  async #record(
+    { instance }: DebugTarget,
+    { action, actor }: DebugOrder,
+    audit: (action: RecordedAction) => Promise<void>,
+  ): Promise<void> {
     const { clock, driver } = this.#components;
     const subject = subjectOf({ action, instance });
     const message = `${describeAction(action)}, by ${actor}`;
@@ -160,9 +172,7 @@ export class DebugRelay {
       this.#forwards.set(subject + message, nowMs);
     }
     driver.recordEvent({ level: 'info', subject, message });
-    // Do not wait for the audit record to commit, because operators need debug sessions most when
-    // the log has no quorum.
-    void driver.submit({ type: 'recordAction', subject, ...auditedAs(action) }, undefined, sender);
+    await audit({ subject, ...auditedAs(action) });
   }
 
   #context() {

@@ -1,8 +1,8 @@
 /** The route of `tendril node reboot`. */
+
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import type { ApiFeature } from '../../../api/feature.ts';
 import { nameParamsSchema } from '../../../api/schemas.ts';
-import { senderOf } from '../../../api/sender.ts';
-import type { Sender } from '../../../core/model/views/audit.ts';
 import {
   type RebootOrder,
   type RebootView,
@@ -11,10 +11,10 @@ import {
 } from '../core/schema.ts';
 
 export function createRebootApi(
-  send: (node: string, order: RebootOrder, sender: Sender | undefined) => Promise<RebootView>,
+  send: (node: string, order: RebootOrder, user: UserBackend) => Promise<RebootView>,
 ): ApiFeature {
   return {
-    addRoutes(routes, context) {
+    addRoutes(routes) {
       routes.post(
         '/v1/reboots/:name',
         {
@@ -30,7 +30,7 @@ export function createRebootApi(
           },
           config: { permission: 'nodes.write', errors: ['not_found', 'conflict', 'unreachable'] },
         },
-        (request) => send(request.params.name, request.body, senderOf(context, request)),
+        (request) => send(request.params.name, request.body, request.backend),
       );
     },
   };

@@ -12,8 +12,8 @@ import { ORDER_REBOOT } from '../core/schema.ts';
 
 export const rebootsOnReplica: ReplicaFeature = {
   create: (components) => ({
-    api: createRebootApi(async (node, order, sender) => {
-      const { clock, core, driver } = components;
+    api: createRebootApi(async (node, order, user) => {
+      const { clock, core } = components;
       const { isForced, isNow } = order;
       const context = core.viewContext(clock.nowMs());
       const kind = context.state.children.get(node)?.record.kind;
@@ -36,12 +36,8 @@ export const rebootsOnReplica: ReplicaFeature = {
         throw new CodedError('conflict', `an update lock covers an instance on ${node}`);
       if (step === 'reboot' || (step === 'announce' && !isAnnounced)) {
         const action = step === 'reboot' ? 'reboot' : 'announce-reboot';
-        const record = {
-          action,
-          subject: `node/${node}`,
-          details: { ...(isNow && { now: 'true' }) },
-        };
-        await driver.submit({ type: 'recordAction', ...record }, undefined, sender);
+        const details = { ...(isNow && { now: 'true' }) };
+        await user.recordAction({ action, subject: `node/${node}`, details });
       }
       const dial = (child: string) => dialChild(components, child);
       const report = await callNode({ clock, dial }, node, ORDER_REBOOT, { ...order, step });

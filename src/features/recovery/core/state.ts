@@ -59,6 +59,9 @@ export function holdRestoredState(state: OrchestratorState, backupAtMs: number):
   recovery.restore = { backupAtMs, removals: recovery.restore?.removals ?? [] };
   recovery.lastRun = null;
   for (const member of state.children.values()) member.record = { ...member.record, isHeld: true };
+  // The deletion may have finished since the backup, and the name may now belong to new data.
+  for (const record of state.volumes.all())
+    if (record.isDeleting) state.volumes.update(record, { isDeleting: undefined });
   for (const token of state.tokens.values())
     if (token.role === 'enrol') state.tokens.set(token.id, { ...token, claimsNoSerial: true });
     else if (!isLoginToken(token)) state.tokens.delete(token.id);

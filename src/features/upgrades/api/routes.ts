@@ -1,15 +1,12 @@
 /** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0035). */
 
 import * as z from 'zod/mini';
-import type { Api, ReplicaGroup, RouteContext } from '../../../api/context.ts';
-import { authenticatedPeer } from '../../../api/membership.ts';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
+import type { Api, RouteContext } from '../../../api/context.ts';
+import { requireVoter } from '../../../api/membership.ts';
 import { emptySchema, nameParamsSchema } from '../../../api/schemas.ts';
-import { senderOf } from '../../../api/sender.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
-import type { Sender } from '../../../core/model/views/audit.ts';
-import type { ReplicaPeer } from '../../../core/model/views/replicas.ts';
 import {
   type UpgradeOrder,
   type UpgradeReport,
@@ -25,7 +22,7 @@ const tags = ['upgrades'];
  */
 export interface UpgradeRouter {
   /** Sends an order to a node or a replica of this orchestrator. */
-  send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
+  send(node: string, order: UpgradeOrder, user: UserBackend): Promise<UpgradeReport>;
   /** Carries out an order on this replica. */
   carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
   /** Sends an order to another replica, on behalf of a voter that this replica has checked. */
@@ -52,7 +49,7 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
       },
       config: { permission: 'system.write', errors: ['not_found', 'conflict', 'unreachable'] },
     },
-    (request) => router.send(request.params.name, request.body, senderOf(context, request)),
+    (request) => router.send(request.params.name, request.body, request.backend),
   );
 
   api.put(
@@ -77,7 +74,7 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
   api.post(
     '/v1/replicas/upgrade',
     {
-      onRequest: async (request) => checkVoter(replicas, authenticatedPeer(request, replicas)),
+      onRequest: async (request) => requireVoter(request, replicas, 'order an upgrade'),
       schema: {
         operationId: 'upgradeReplica',
         summary: 'Accepts one step of an upgrade from a voter',
@@ -99,17 +96,4 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
     },
     ({ body, query }) => (query.for ? router.relay(query.for, body) : router.carryOut(body)),
   );
-}
-
-/**
- * Throws unless the peer is a voter. A learner does not hold the orchestrator's keys, and must not
- * be able to obtain them by upgrading a voter to a program of its choice.
- */
-function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
-  group.checkMember(peer);
-  if (group.view().replicas.find(({ id }) => id === peer.id)?.role !== 'voter')
-    throw new CodedError(
-      'forbidden',
-      `${peer.name} is not a voter; only voters can order an upgrade`,
-    );
 }

@@ -1,10 +1,10 @@
 /** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
 
 import { call } from '../../../adapters/tls/call.ts';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { validate } from '../../../core/model/validation.ts';
-import type { Sender } from '../../../core/model/views/audit.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { withActor } from '../../../core/orchestrator/state/changes.ts';
 import type { LeaderAddress } from '../../../core/raft/membership.ts';
@@ -30,7 +30,7 @@ import { upgradesInProcess } from './up.ts';
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'otherVoters' | 'replicaNamed'>;
-  readonly core: Pick<Orchestrator, 'state' | 'viaOf' | 'viewContext'>;
+  readonly core: Pick<Orchestrator, 'leads' | 'state' | 'viaOf' | 'viewContext'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'files'>;
 }
@@ -46,11 +46,7 @@ export class UpgradeService implements UpgradeRouter {
     this.#init = init;
   }
 
-  async send(
-    node: string,
-    order: UpgradeOrder,
-    sender: Sender | undefined,
-  ): Promise<UpgradeReport> {
+  async send(node: string, order: UpgradeOrder, user: UserBackend): Promise<UpgradeReport> {
     const { clock, core, driver } = this.#components;
     const { isNow, package: file, step, version } = order;
     const hold = isNow ? undefined : findMachineHold(core.viewContext(clock.nowMs()));
@@ -59,16 +55,15 @@ export class UpgradeService implements UpgradeRouter {
     // Write the audit record before sending the order, because the node that restarts may be this
     // process.
     if (step === 'restart') {
-      const record = { action: 'upgrade', subject: `node/${node}` };
       const details = { version, sha256: file.sha256, ...(isNow && { now: 'true' }) };
-      await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
+      await user.recordAction({ action: 'upgrade', subject: `node/${node}`, details });
     }
     // Both steps restart the node. The command line's own notice may have been lost.
     if (step === 'restart' || step === 'confirm') await this.expectRestart(node);
     const report = await this.#deliver(node, order);
     const event = upgradeEventOf(node, order, report);
     if (event !== null)
-      driver.recordEvent({ ...event, message: withActor(event.message, sender?.name) });
+      driver.recordEvent({ ...event, message: withActor(event.message, user.principal.name) });
     return { ...report, hold };
   }
 
@@ -93,8 +88,11 @@ export class UpgradeService implements UpgradeRouter {
   }
 
   async expectRestart(child: string): Promise<void> {
-    const outcome = await this.#components.driver.submit({ type: 'expectRestart', child });
-    if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
+    const { core, driver } = this.#components;
+    const outcome = await driver.submit({ type: 'expectRestart', child });
+    // A leader whose log accepts nothing cannot move the child's instances either.
+    if (outcome.ok || (outcome.error.code === 'unavailable' && core.leads)) return;
+    throw new CodedError(outcome.error.code, outcome.error.what);
   }
 
   allowPackage(child: string, sha256: string): void {

@@ -24,6 +24,7 @@ const MACHINE_DOCUMENTS = ['upgrade-key.json', 'contents.json', MARKS_DOCUMENT];
 /** What a box with another name must not inherit, besides `documents`. */
 const FILES_OF_NAME = [
   'log',
+  'audit-outbox.json',
   'backups',
   'blobs',
   'cluster',

@@ -23,6 +23,7 @@ beforeAll(async () => {
       renew: unused,
       secrets: unused,
       move: unused,
+      record: unused,
       view: () => ({ leader: null, quorum: false, paused: false, replicas: [] }) as never,
       peerOf: () => (isCertified ? PEER : null),
       checkMember: () => {

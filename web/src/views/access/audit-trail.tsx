@@ -1,7 +1,7 @@
 /** Who changed what, newest first. */
+import { formatTime } from '../../../../src/cli/output/age.ts';
 import { describeChange, describeSender } from '../../../../src/cli/texts/audit.ts';
 import type { AuditRecord } from '../../../../src/core/model/views/audit.ts';
-import { ageColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';
 import { PolledTable } from '../../components/polled-table.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -11,7 +11,7 @@ import { chosenNamespace } from '../../state/namespace.ts';
 const RECORDS = 200;
 
 const COLUMNS: readonly TableColumn<AuditRecord>[] = [
-  ageColumn(({ atMs }) => atMs),
+  { title: 'Time', value: ({ atMs }) => formatTime(atMs) },
   { title: 'Action', wraps: true, value: ({ action, subject }) => `${action} ${subject}` },
   { title: 'Who', wraps: true, value: ({ sender }) => describeSender(sender) },
   {
