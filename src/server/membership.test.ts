@@ -12,6 +12,7 @@ import { systemClock } from '../adapters/system-clock/clock.ts';
 import { makeAuthority } from '../adapters/tls/authority.ts';
 import { refuseUpgrade } from '../adapters/tls/secure-server.ts';
 import { MachineLoop } from '../async/machine-loop.ts';
+import { must } from '../core/base/assert.ts';
 import { PLACEMENT_POLICIES } from '../core/model/spec/service.ts';
 import { TestOrchestrator } from '../core/orchestrator/testing/site.ts';
 import { silentLogger } from '../ports/logger.ts';
@@ -23,11 +24,12 @@ import {
   type ParentInfo,
   type ParentMembership,
   readMemberKey,
+  removeParentIdentity,
 } from './membership.ts';
 import { ParentConnection } from './orchestrator/parent-connection.ts';
 import { ReplicaEvents } from './orchestrator/replica-events.ts';
 import { joinParent } from './up/join.ts';
-import { writeProfile } from './up/profile.ts';
+import { readProfile, writeProfile } from './up/profile.ts';
 
 const DAY_MS = 86_400_000;
 const PROFILE = {
@@ -185,6 +187,20 @@ it('rejoins with a new key, unless it is still a member or other voters share th
   expect(await rejoinsWithSameKey(false, token)).toBe(true);
   await noteSharedKey(store);
   expect(await rejoinsWithSameKey(true)).toBe(true);
+});
+
+it('does not join with its spent token after a power cut in the middle of a demotion', async () => {
+  const target = { url: first.url, token: first.token() };
+  first.children.clear();
+  const fresh = { ...PROFILE, orchestrates: false, parent: null };
+  await writeProfile(store, {
+    ...fresh,
+    parent: await joinParent({ store, clock }, fresh, target),
+  });
+  await removeParentIdentity(store);
+  const profile = must(await readProfile(store), 'the profile');
+  for (const token of [target.token, undefined])
+    expect(await joinParent({ store, clock }, profile, { ...target, token })).toBeNull();
 });
 
 it('accepts a new address without a token, if the same authority responds there', async () => {

@@ -150,7 +150,8 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
 export async function removeParentIdentity(store: Store): Promise<void> {
   await completeWrites(store);
   const profile = await readProfile(store);
-  if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
+  const spentToken = profile?.parent?.joinedWith ?? profile?.spentToken;
+  if (profile?.parent) await writeProfile(store, { ...profile, parent: null, spentToken });
   for (const name of [CERTIFICATE, KEY, PARENT_CA]) {
     await store.remove(name);
     await store.remove(`${name}.damaged`);

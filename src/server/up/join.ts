@@ -36,13 +36,15 @@ interface JoinTarget {
  */
 export async function joinParent(
   { store, clock }: JoinComponents,
-  { name, orchestrates, parent }: Profile,
+  { name, orchestrates, parent, spentToken }: Profile,
   { url, token }: JoinTarget,
 ): Promise<Profile['parent']> {
   if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token)))
     return url === parent.url ? parent : moveParent(store, parent, url);
   // A demoted voter has deleted its identity at the parent, and gets it back with its promotion.
-  if (parent === null && (await isWithoutCaKey(store))) return null;
+  // It deletes the CA key last, so it may still have that after a power cut.
+  const isSpent = spentToken !== undefined && (token === undefined || idOf(token) === spentToken);
+  if (parent === null && (isSpent || (await isWithoutCaKey(store)))) return null;
   if (token === undefined) throw tokenMissing(url, orchestrates ? `site --name ${name}` : 'worker');
   const kind = orchestrates ? 'cluster' : 'node';
   const request = { url, token, name, kind, clock } as const;

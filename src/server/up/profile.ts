@@ -43,6 +43,8 @@ const profileSchema = z.object({
       isFree: z.optional(z.boolean()),
     }),
   ),
+  /** The `joinedWith` of a `parent` that this replica has deleted at its demotion. */
+  spentToken: z.optional(z.string()),
   /**
    * For a node in a formed cluster: the cluster's first formation number, and the name of its
    * orchestrator.

@@ -197,6 +197,7 @@ function mergeSettings(
     advertise: [...(options.advertise ?? stored?.advertise ?? [])],
     policy: options.policy ?? stored?.policy ?? 'spread',
     labels: { ...(options.labels ?? stored?.labels ?? {}) },
+    ...optional('spentToken', stored?.spentToken),
     ...optional('group', stored?.group),
     ...optional('log', settleLog(options.log, { isFirstStart: stored === null, log: stored?.log })),
     ...optional('leadership', stored?.leadership ?? options.leadership),
