@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { sealSecret } from '../../src/core/kinds/secret/seal.ts';
+import { CodedError } from '../../src/core/model/errors.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
 import { cipher } from '../../src/services/values/core/testing/fleet.ts';
@@ -303,6 +304,44 @@ test('a replacement box does not wait for a good release whose download hangs', 
     };
   await fleet.run(4 * DEADLINE_SECONDS);
   expect([fleet.versionsAt('a'), fleet.sitesThatRan('2')]).toEqual(['2 2', ['a', 'b']]);
+});
+
+describe.each([
+  ['a', 'b', {}],
+  ['a', 'b', WAVES],
+  ['north/a', 'north/b', {}],
+])('a replacement box at %s that waits for its data does not hold up %s: %j', (a, b, common) => {
+  test.each([
+    ['before', 'completes'],
+    ['during', 'completes'],
+    ['before', 'crashes'],
+  ])('if it arrives %s the release, and its migration %s', async (when, migration) => {
+    const c = b.replace(/b$/, 'c');
+    const shop = await openShop(`${a} ${b} ${c}`, common);
+    const { fleet } = shop;
+    await shop.run(30);
+    if (when === 'during') await shop.release('2', '2', 1);
+    await fleet.replace(a);
+    const { host } = must(fleet.world.nodes.at(-1), 'the new box');
+    const start = host.start.bind(host);
+    host.start = (runtime, request) =>
+      request.assignment.spec.volumes.length > 0
+        ? Promise.reject(new CodedError('volume_missing', 'shop-db/data'))
+        : start(runtime, request);
+    if (migration === 'crashes')
+      for (const version of ['1', '2']) fleet.crashing.add(`${a} ${version} shop-migrate`);
+    await shop.run(10);
+    if (when === 'before') await shop.release('2', '2', 0);
+    await shop.run(4 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['2', '2']);
+    await shop.release('2', '3', 4 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['3', '3']);
+    host.start = start;
+    fleet.crashing.clear();
+    if (migration === 'crashes') await shop.send({ type: 'restartApplication', name: 'shop' });
+    await shop.run(150);
+    expect(shop.tills()).toEqual(['3', '3', '3']);
+  });
 });
 
 test("a site's history shows its automatic rollback as working", async () => {

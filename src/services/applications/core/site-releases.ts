@@ -16,6 +16,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
+import { ownInstancesOf } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { withoutHalted } from '../../rollouts/core/halts.ts';
@@ -147,6 +148,10 @@ export function reportTrial(
   const copies = state.instancesOfAssignment(assignment.id);
   const isAwaited = someSibling(context, service, isAwaitedMember);
   if (isRemoved(service)) return reportRemoved(service, copies, isAwaited, context);
+  const isUp = own.state === 'RUNNING' || own.state === 'COMPLETED';
+  // Whether it waits for that member or crashes without it, that says nothing about its version.
+  if (!isUp && !own.rolledBack && someSibling(context, service, lacksData))
+    return { isDeferred: true };
   if (!isOnTrial(service)) return {};
   // A refusal would make the parent take this one member away, so the site judges it instead.
   if (own.state === 'REFUSED') return { state: 'SCHEDULED_CLUSTER' };
@@ -161,9 +166,15 @@ export function reportTrial(
     const reason = reportedReason(stateOf(deferred, context).reason);
     return { updateFailures: 0, isDeferred: true, reason };
   }
-  const isDone =
-    (own.state === 'RUNNING' || own.state === 'COMPLETED') && own.updateFailures === undefined;
+  const isDone = isUp && own.updateFailures === undefined;
   return isAwaited && (isStaged || isDone) ? { updateFailures: 0, isQueued: true } : {};
+}
+
+/** Whether the member cannot start on an own node, as on a new box, until its data is restored. */
+function lacksData({ observations, state }: ViewContext, service: ServiceRecord): boolean {
+  return ownInstancesOf(state, service).some(
+    (one) => !one.isStaging && observations.reportOf(one)?.isDeferred,
+  );
 }
 
 function findDeferredInstances(context: ViewContext, service: ServiceRecord): InstanceRecord[] {

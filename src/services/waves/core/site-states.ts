@@ -281,6 +281,8 @@ function assessInstance(
     : isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
+  if (instance.stays === 'restoring' && observations.reportOf(instance)?.isDeferred)
+    return { state: 'skipped', reason: explainSkipped(instance, context) };
   if (instance.stays === 'restoring') return { state: 'queued', reason: RESTORING };
   if (instance.stays || (isHeld && !isCurrent))
     return { state: 'queued', reason: 'the version has not been released to this site' };
