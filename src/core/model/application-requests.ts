@@ -40,16 +40,22 @@ export interface StoredProject {
   readonly converted: Readonly<Record<string, string>>;
 }
 
-/** The leader's conversions of a per-site project for the sites whose values have changed. */
-export interface StoreSitePatches {
-  readonly type: 'storeSitePatches';
-  readonly name: string;
+/** One release of a per-site project, converted for some sites. */
+export interface ReleaseConversion {
   /** These two identify the version that was converted. */
   readonly version: number;
   readonly createdAtMs: number;
   readonly converted: StoredProject['converted'];
   /** By the name of the service. */
   readonly patches: Readonly<Record<string, SitePatches>>;
+}
+
+/** The leader's conversions of a per-site project for the sites whose values have changed. */
+export interface StoreSitePatches extends ReleaseConversion {
+  readonly type: 'storeSitePatches';
+  readonly name: string;
+  /** For the releases that sites run instead of the current one. */
+  readonly earlier?: readonly ReleaseConversion[] | undefined;
 }
 
 export type ApplicationRequest =

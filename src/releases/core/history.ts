@@ -9,7 +9,11 @@
  */
 import { isEqual } from '../../core/base/equal.ts';
 import { convertLazily } from '../../core/base/json-texts.ts';
-import type { GitCommit, StoredProject } from '../../core/model/application-requests.ts';
+import type {
+  GitCommit,
+  ReleaseConversion,
+  StoredProject,
+} from '../../core/model/application-requests.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import { jsonSizeOf } from '../../core/model/messages/json-size.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
@@ -82,6 +86,8 @@ export interface ReleaseHistory {
   /** At a site: the state of its state machine, apart from the versions of the members. */
   site?: SiteRecord | undefined;
   pendingSettings?: readonly PendingSetting[] | undefined;
+  /** For a per-site project: the earlier entries that sites need, with today's values. */
+  conversions?: readonly ReleaseConversion[] | undefined;
 }
 
 interface StoredHistory extends Omit<ReleaseHistory, 'entries'> {

@@ -12,13 +12,18 @@ import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { formatLabels, type Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
-import type { MemberRequest, StoreSitePatches } from '../../../core/model/application-requests.ts';
+import type {
+  MemberRequest,
+  ReleaseConversion,
+  StoreSitePatches,
+} from '../../../core/model/application-requests.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
 import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import type { SitePatch } from '../../../core/model/spec/site-table-schema.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { conversionOf } from '../../../services/applications/core/earlier-conversions.ts';
 import { applicationKind } from '../../../services/applications/core/kind.ts';
 import { applicationLimits } from '../../../services/applications/core/limits.ts';
 import {
@@ -104,10 +109,14 @@ class SiteConverter {
   }
 
   /** Compares with `base` from now on. The sites other than `replaced` keep their patches. */
-  continueFrom(base: readonly MemberRequest[], replaced: ReadonlySet<string>): void {
+  continueFrom(
+    base: readonly MemberRequest[],
+    patches: ReleaseConversion['patches'],
+    replaced: ReadonlySet<string>,
+  ): void {
     this.base = base;
-    for (const { name, spec } of base.filter(isServiceMember))
-      for (const { patch, paths } of spec.sitePatches ?? [])
+    for (const [name, own] of Object.entries(patches))
+      for (const { patch, paths } of own)
         if (paths.some((path) => !replaced.has(path))) this.#reserve(new Map([[name, patch]]));
   }
 
@@ -345,26 +354,29 @@ function warnOfUnset(results: SiteConverter['results']): string | undefined {
   return notes.map(formatProblem).join('; ') || undefined;
 }
 
-/** Converts the current version of an application for its stale sites. Null if there are none. */
+/**
+ * Converts the releases of an application for their stale sites. Null if there are none. The
+ * earlier releases that do not fit into one log entry stay stale until the next call.
+ */
 export function* convertStaleSites(
   state: OrchestratorState,
   name: string,
   cipher: SecretCipher,
 ): ConversionSteps<StoreSitePatches | null> {
-  const current = historyOf(state, name).at(-1);
   const stale = findStaleSites(state, name);
-  if (!current?.project || stale.length === 0) return null;
-  const { createdAtMs, project, version } = current;
-  // The cast is safe, because `expandProject` has sealed the text.
-  const sealed = JSON.parse(cipher.open(project.text)) as SealedProject;
-  const converter = new SiteConverter(
-    name,
-    sealed,
-    new SiteConditions(state, name, project),
-    cipher,
-  );
-  const base = readMembers(current).filter((member) => kindOfMember(member) !== 'Artifact');
-  converter.continueFrom(base, new Set(stale));
-  for (const path of stale) yield* converter.convertSite(path);
-  return { type: 'storeSitePatches', name, version, createdAtMs, ...converter.stored };
+  const known = stale.map(({ entry }) => conversionOf(state, name, entry).patches);
+  const conversions: ReleaseConversion[] = [];
+  for (const [at, { conditions, entry, paths }] of stale.entries()) {
+    if (jsonSizeOf(conversions) > applicationLimits.projectPatchesLength) break;
+    const { createdAtMs, project, version } = entry;
+    // The cast is safe, because `expandProject` has sealed the text.
+    const sealed = JSON.parse(cipher.open(must(project, 'a project').text)) as SealedProject;
+    const converter = new SiteConverter(name, sealed, conditions, cipher);
+    const base = readMembers(entry).filter((member) => kindOfMember(member) !== 'Artifact');
+    converter.continueFrom(base, known[at] ?? {}, new Set(paths));
+    for (const path of paths) yield* converter.convertSite(path);
+    conversions.push({ version, createdAtMs, ...converter.stored });
+  }
+  const [current, ...earlier] = conversions;
+  return current ? { type: 'storeSitePatches', name, ...current, earlier } : null;
 }

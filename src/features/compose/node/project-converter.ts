@@ -15,6 +15,7 @@ import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestra
 import type { RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import { findEntriesInUse } from '../../../services/applications/core/earlier-conversions.ts';
 import { currentSpecOf } from '../../../services/applications/core/members.ts';
 import { APPLICATION_KIND, historyOf } from '../../../services/applications/core/records.ts';
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
@@ -155,7 +156,8 @@ export class ProjectConverter {
     this.#checked = new Map();
     return projects.flatMap((record) => {
       const specs = state.servicesOfApplication(record.name).map(currentSpecOf);
-      const [now, old] = [[record, ...specs, ...shared], before.get(record.name)];
+      const inUse = findEntriesInUse(state, record.name).map(({ createdAtMs }) => createdAtMs);
+      const [now, old] = [[record, ...specs, ...inUse, ...shared], before.get(record.name)];
       this.#checked.set(record.name, now);
       return old?.length === now.length && now.every((one, at) => one === old[at])
         ? []

@@ -15,7 +15,10 @@ import {
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
-import type { StoreSitePatches } from '../../../core/model/application-requests.ts';
+import type {
+  ReleaseConversion,
+  StoreSitePatches,
+} from '../../../core/model/application-requests.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -27,6 +30,9 @@ import {
 } from '../../../core/model/spec/site-table-schema.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { isSameEntry } from '../../../services/applications/core/earlier-conversions.ts';
+import { isServiceMember } from '../../../services/applications/core/member-requests.ts';
+import { historyOf, readMembers } from '../../../services/applications/core/records.ts';
 import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
 import { withoutPatches } from '../../../services/values/core/site-patches.ts';
 import {
@@ -142,15 +148,21 @@ export class ImagePinner {
         } satisfies SitePatch);
       }
     };
-    const patches: Record<string, SitePatches> = {};
-    for (const [service, list] of Object.entries(request.patches)) {
-      const base = this.#components.driver.core.state.services.get(service)?.declared;
-      if (!base) throw new CodedError('conflict', `service ${service} has changed`);
-      patches[service] = await Promise.all(
-        list.map(async ({ patch, paths }) => ({ patch: await pin(base, patch), paths })),
-      );
-    }
-    return { ...request, patches };
+    const history = historyOf(this.#components.driver.core.state, request.name);
+    const pinAll = async <One extends ReleaseConversion>(conversion: One): Promise<One> => {
+      const members = readMembers(history.find((one) => isSameEntry(one, conversion)));
+      const patches: Record<string, SitePatches> = {};
+      for (const [service, list] of Object.entries(conversion.patches)) {
+        const base = members.filter(isServiceMember).find(({ name }) => name === service)?.spec;
+        if (!base) throw new CodedError('conflict', `service ${service} has changed`);
+        patches[service] = await Promise.all(
+          list.map(async ({ patch, paths }) => ({ patch: await pin(base, patch), paths })),
+        );
+      }
+      return { ...conversion, patches };
+    };
+    const current = await pinAll(request);
+    return { ...current, earlier: await Promise.all((request.earlier ?? []).map(pinAll)) };
   }
 
   /** The finder resolves each name once, so that a moving tag cannot split an application. */

@@ -10,6 +10,7 @@
 import { describeHostAccess, hostAccessIn } from '../../../core/access/host-access.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { must } from '../../../core/base/assert.ts';
+import { addTo } from '../../../core/base/collections/set-index.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
@@ -18,10 +19,12 @@ import { textHash } from '../../../core/base/text-hash.ts';
 import type {
   ApplyApplication,
   MemberRequest,
+  ReleaseConversion,
   StoredProject,
 } from '../../../core/model/application-requests.ts';
 import type { HostAllowance } from '../../../core/model/host-allowance.ts';
 import type { ServiceRequest } from '../../../core/model/requests.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import {
@@ -33,6 +36,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { quotaOf } from '../../../core/quotas/namespace-use.ts';
 import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
+import { type HistoryEntry, openHistory } from '../../../releases/core/history.ts';
 import { takePendingSettings } from '../../../releases/core/settings.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
@@ -48,6 +52,8 @@ import {
 import { createTable, rowsOf } from '../../values/core/site-table.ts';
 import { warnOfNewProblems } from '../../values/core/skipped-sites.ts';
 import { changeSiteTable } from '../../values/core/value-changes.ts';
+import { passValuesOn } from '../../waves/core/site-assignments.ts';
+import { conversionOf, findEntriesInUse, isSameEntry } from './earlier-conversions.ts';
 import { isServiceMember } from './member-requests.ts';
 import { currentSpecOf } from './members.ts';
 import { historyOf, readMembers, storeHistory, writeMember } from './records.ts';
@@ -124,9 +130,7 @@ export function withoutStalePatches(
   if (!project) return request;
   const converted = keepCurrent(project.converted, new SiteConditions(state, name, project));
   const members = request.members.map((member) =>
-    isServiceMember(member)
-      ? withPatches(member, patchesByPath(member.spec.sitePatches), converted)
-      : member,
+    isServiceMember(member) ? withPatchesOf(member, converted) : member,
   );
   return { ...request, members, project: { ...project, converted } };
 }
@@ -137,13 +141,10 @@ function keepCurrent(converted: StoredProject['converted'], conditions: SiteCond
   );
 }
 
-/** Gives the member the patches of the sites in `converted`. */
-function withPatches(
-  member: ServiceRequest,
-  patches: ReadonlyMap<string, string>,
-  converted: StoredProject['converted'],
-): ServiceRequest {
-  const kept = new Map([...patches].filter(([path]) => Object.hasOwn(converted, path)));
+/** Keeps only the patches of the sites in `converted`. */
+function withPatchesOf(member: ServiceRequest, converted: StoredProject['converted']) {
+  const all = [...patchesByPath(member.spec.sitePatches)];
+  const kept = new Map(all.filter(([path]) => Object.hasOwn(converted, path)));
   return { ...member, spec: { ...member.spec, sitePatches: listPatches(kept) } };
 }
 
@@ -165,15 +166,26 @@ function patchesInTable(service: ServiceRecord): Map<string, string | undefined>
   return new Map([...rowsOf(table)].map(([path, row]) => [path, patchIn(table, row)]));
 }
 
-/** The sites for which the current version of the application has to be converted again. */
-export function findStaleSites(state: OrchestratorState, name: string): string[] {
+/** The sites for which one entry of a project has to be converted again. */
+export interface StaleSites {
+  readonly entry: HistoryEntry;
+  readonly conditions: SiteConditions;
+  readonly paths: readonly string[];
+}
+
+function compareDigests(state: OrchestratorState, name: string, entry: HistoryEntry): StaleSites {
+  const { converted } = conversionOf(state, name, entry);
+  const conditions = new SiteConditions(state, name, must(entry.project, 'a project'));
+  const paths = conditions.paths.filter((path) => conditions.digestOf(path) !== converted[path]);
+  return { entry, conditions, paths };
+}
+
+/** The current entry comes first, even if only earlier ones are stale. Empty if none is. */
+export function findStaleSites(state: OrchestratorState, name: string): StaleSites[] {
   const version = historyOf(state, name).at(-1);
   if (!version?.project) return [];
-  const { converted } = version.project;
-  const conditions = new SiteConditions(state, name, version.project);
-  const stale = new Set(
-    conditions.paths.filter((path) => conditions.digestOf(path) !== converted[path]),
-  );
+  const current = compareDigests(state, name, version);
+  const stale = new Set(current.paths);
   for (const member of readMembers(version).filter(isServiceMember)) {
     const service = findFollowingService(state, member);
     if (!service) return [];
@@ -188,7 +200,12 @@ export function findStaleSites(state: OrchestratorState, name: string): string[]
       if (isExcluded ? patch !== EXCLUDED_PATCH : patch === undefined && mayRepeat) stale.add(path);
     }
   }
-  return [...stale].sort();
+  const earlier = findEntriesInUse(state, name)
+    .map((entry) => compareDigests(state, name, entry))
+    .filter(({ paths }) => paths.length > 0);
+  return stale.size + earlier.length > 0
+    ? [{ ...current, paths: [...stale].sort() }, ...earlier]
+    : [];
 }
 
 /** Changes all services in one entry, so that a site gets its new values as one update. */
@@ -201,36 +218,79 @@ export const storeSitePatches: RequestHandler<'storeSitePatches'> = (
   const { name } = request;
   const history = historyOf(state, name);
   const current = history.at(-1);
-  const isSame =
-    current?.version === request.version && current.createdAtMs === request.createdAtMs;
   const services = readMembers(current).filter(isServiceMember);
-  if (!isSame || !current.project || !services.every((one) => findFollowingService(state, one)))
+  const isFollowed = services.every((one) => findFollowingService(state, one));
+  if (!current?.project || !isSameEntry(request, current) || !isFollowed)
     return refuseRequest('conflict', `application ${name} has changed during its conversion`);
-  const conditions = new SiteConditions(state, name, current.project);
-  const accepted = keepCurrent(request.converted, conditions);
-  takePendingSettings(state, `application/${name}`, accepted, changes);
-  const declared = new Set(conditions.paths);
-  const earlier = Object.entries(current.project.converted).filter(([path]) => declared.has(path));
-  const converted = { ...Object.fromEntries(earlier), ...accepted };
-  const members = readMembers(current).map((member): MemberRequest => {
-    if (!isServiceMember(member)) return member;
-    const all = [...patchesByPath(request.patches[member.name])];
-    const patches = new Map(all.filter(([path]) => Object.hasOwn(accepted, path)));
-    updateService(state, member, patches, atMs, changes);
-    const merged = new Map([...patchesByPath(member.spec.sitePatches), ...patches]);
-    return withPatches(member, merged, converted);
-  });
+  const { accepted, merged } = mergeConversion(state, name, current, request);
+  takePendingSettings(state, `application/${name}`, accepted.converted, changes);
+  const members = readMembers(current).map(
+    (member): MemberRequest =>
+      isServiceMember(member)
+        ? { ...member, spec: { ...member.spec, sitePatches: merged.patches[member.name] } }
+        : member,
+  );
+  const project = { ...current.project, converted: merged.converted };
+  const versions = history.with(-1, { ...current, members: members.map(writeMember), project });
+  storeHistory(state, { key: name, versions, atMs }, changes);
+  const changed = storeEarlierConversions(state, name, request.earlier ?? []);
+  for (const member of services)
+    updateService(state, member, patchesByPath(accepted.patches[member.name]), atMs, changes);
+  for (const service of state.servicesOfApplication(name))
+    passValuesOn(state, service, (child) => !!changed.get(service.key)?.has(child), changes);
   // After a rollback, the converted project may have another backup policy than the declared one.
   const before = readDeclaration(services);
   const following = state
     .servicesOfApplication(name)
     .filter(({ backup }) => current.cause === 'apply' || isEqual(backup, before));
   declareBackups(state, following, readDeclaration(members.filter(isServiceMember)), changes);
-  const project = { ...current.project, converted };
-  const versions = history.with(-1, { ...current, members: members.map(writeMember), project });
-  storeHistory(state, { key: name, versions, atMs }, changes);
   return ok({ effect: 'changed', name });
 };
+
+/** The part of `added` that is still current, alone and together with the entry's other sites. */
+function mergeConversion(
+  state: OrchestratorState,
+  name: string,
+  entry: HistoryEntry,
+  added: ReleaseConversion,
+): Record<'accepted' | 'merged', ReleaseConversion> {
+  const before = conversionOf(state, name, entry);
+  const conditions = new SiteConditions(state, name, must(entry.project, 'a project'));
+  const combine = (converted: StoredProject['converted'], ...parts: ReleaseConversion[]) => {
+    const patches = Object.keys(before.patches).map((key) => {
+      const all = parts.flatMap((one) => [...patchesByPath(one.patches[key])]);
+      return [key, listPatches(new Map(all.filter(([path]) => Object.hasOwn(converted, path))))];
+    });
+    return { ...before, converted, patches: Object.fromEntries(patches) };
+  };
+  const accepted = combine(keepCurrent(added.converted, conditions), added);
+  const declared = new Set(conditions.paths);
+  const others = Object.entries(before.converted).filter(([path]) => declared.has(path));
+  const converted = { ...Object.fromEntries(others), ...accepted.converted };
+  return { accepted, merged: combine(converted, before, accepted) };
+}
+
+/** Returns the children whose patches have changed, by the key of the service. */
+function storeEarlierConversions(
+  state: OrchestratorState,
+  name: string,
+  added: readonly ReleaseConversion[],
+): ReadonlyMap<string, ReadonlySet<string>> {
+  const history = openHistory(state, `application/${name}`);
+  const changed = new Map<string, Set<string>>();
+  history.conversions = findEntriesInUse(state, name).flatMap((entry) => {
+    const own = added.find((one) => isSameEntry(one, entry));
+    if (!own) return history.conversions?.find((one) => isSameEntry(one, entry)) ?? [];
+    const { accepted, merged } = mergeConversion(state, name, entry, own);
+    for (const [key, patches] of Object.entries(conversionOf(state, name, entry).patches)) {
+      const before = patchesByPath(patches);
+      for (const [path, patch] of patchesByPath(accepted.patches[key]))
+        if (patch !== before.get(path)) addTo(changed, key, splitSitePath(path)[0]);
+    }
+    return merged;
+  });
+  return changed;
+}
 
 /** Leaves the cells alone whose patch has not changed, because it may have been rolled back. */
 function updateService(

@@ -2,6 +2,7 @@
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { findLatestPatches } from '../../applications/core/earlier-conversions.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { withoutUnshared } from '../../reconcile/core/contents.ts';
 import { versionOf, withSharingOf } from '../../rollouts/core/versions.ts';
@@ -37,8 +38,10 @@ export function withCurrentValues(
   const table = spec.siteTable;
   if (!table) return spec;
   const rows = rowsOf(table);
+  const patches = findLatestPatches(state, service, generation, path);
   for (const site of [path, ...resolver.paths.filter((one) => one.startsWith(`${path}/`))]) {
-    const patch = rows.has(site) ? patchIn(table, rowOfSite(table, site)) : undefined;
+    const kept = rows.has(site) ? patchIn(table, rowOfSite(table, site)) : undefined;
+    const patch = patches.get(site) ?? kept;
     rows.set(site, withPatchIn(table, resolver.rowOf(site, table.inputs), patch));
   }
   return { ...spec, siteTable: createTable(table, rows) };

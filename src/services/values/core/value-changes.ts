@@ -119,7 +119,24 @@ export function changeSource(
     else
       changeService(state, service, must(service.declared, 'a declaration'), atMs, changes, spec);
   }
+  if (!isUnchanged) passOnEarlierInputs(state, scope, changes);
   return isUnchanged && retrying.length > 0 ? ok({ effect: 'changed', name: change.name }) : result;
+}
+
+/** Delivers the inputs that only earlier versions use, and that therefore make no new version. */
+function passOnEarlierInputs(state: OrchestratorState, scope: ChangeScope, changes: Changes): void {
+  const { after, before } = scope;
+  const inputsOf = ({ sealed, siteTable }: ServiceSpec) =>
+    siteTable?.inputs ?? sealed?.used.map(({ name }) => `secrets.${name}`) ?? [];
+  for (const service of state.services.values()) {
+    if (service.owner !== 'user' || service.deleting || service.specs.size === 1) continue;
+    const all = new Set([...service.specs.values()].flatMap(inputsOf));
+    const inputs = [...all.difference(new Set(inputsOf(currentSpec(service))))];
+    const isChanged = (path: string) =>
+      !isSameRow(before.rowOf(path, inputs), after.rowOf(path, inputs));
+    if (inputs.length > 0 && scope.paths.some(isChanged))
+      passValuesOn(state, service, isChanged, changes);
+  }
 }
 
 /** The inputs that the change adds, removes or gives other contents. */
@@ -258,7 +275,7 @@ export function changeSiteTable(
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease: true, atMs }, changes);
     dropUnusedSpecs(state, service);
   }
-  passValuesOn(state, service, present, changes);
+  passValuesOn(state, service, (path) => changeAtChild(present, spec, path) !== 'none', changes);
   changes.changedServices.add(key);
 }
 

@@ -11,7 +11,6 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { isUndone, type RolloutOrders } from '../../../core/model/rollouts/orders.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type {
   InstanceRecord,
@@ -126,7 +125,10 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
     if (instance.rollback) storeRollback(state, instance, undefined, update.changes);
     // Only the site knows whether it serves a later version, which makes the pin a rollback.
     const undone = { first: (pin.version ?? 0) + 1, last: Number.MAX_SAFE_INTEGER };
-    return moveTo(update, pin.version) ? { undone } : { released: [] };
+    if (!moveTo(update, pin.version)) return { released: [] };
+    // A region sees no declarations, only the values that come with each assignment.
+    if (pin.version && service.owner === 'parent') renewValues(update, pin.version);
+    return { undone };
   }
   if (keepsRequestedRollback(update)) {
     instance.stays = 'rolledBack';
@@ -313,13 +315,13 @@ function holdMembers(
 export function passValuesOn(
   state: OrchestratorState,
   service: ServiceRecord,
-  before: ServiceSpec,
+  isChangedAt: (cluster: string) => boolean,
   changes: Changes,
 ): void {
   const rollout = rolloutOf(state, service);
   const isAffected = (one: InstanceRecord) => {
     const cluster = clusterOfInstance(state, one);
-    return cluster !== '' && changeAtChild(before, currentSpecOf(service), cluster) !== 'none';
+    return cluster !== '' && isChangedAt(cluster);
   };
   for (const one of state.instancesOf(service.key))
     if (one.rollback?.isSent && isAffected(one)) {

@@ -8,6 +8,7 @@ import type { ClientRequest } from '../../../../core/model/requests.ts';
 import { API_VERSION } from '../../../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { applicationKind } from '../../../../services/applications/core/kind.ts';
+import type { ProjectSource } from '../../../../services/applications/core/project-source.ts';
 import {
   type ApplicationSpec,
   applicationSchema,
@@ -30,10 +31,11 @@ export function finish<Value>(steps: ConversionSteps<Value>): { value: Value; co
   const transmit = <Data>(data: Data): Data => JSON.parse(JSON.stringify(data));
   let step = steps.next();
   let count = 0;
-  const source = step.done ? undefined : transmit(step.value.source);
-  for (; source && !step.done; count += 1)
+  const sources = new Map<ProjectSource, ProjectSource>();
+  for (; !step.done; count += 1) {
+    const source = sources.getOrInsertComputed(step.value.source, transmit);
     step = steps.next(transmit(runConversionJob({ ...transmit(step.value), source })));
-  assert(step.done, 'the conversion has ended');
+  }
   return { value: step.value, count };
 }
 
