@@ -30,6 +30,7 @@ import { ParentConnection } from './orchestrator/parent-connection.ts';
 import { ReplicaEvents } from './orchestrator/replica-events.ts';
 import { joinParent } from './up/join.ts';
 import { readProfile, writeProfile } from './up/profile.ts';
+import { tokenProblem } from './up/update-profile.ts';
 
 const DAY_MS = 86_400_000;
 const PROFILE = {
@@ -201,6 +202,8 @@ it('does not join with its spent token after a power cut in the middle of a demo
   const profile = must(await readProfile(store), 'the profile');
   for (const token of [target.token, undefined])
     expect(await joinParent({ store, clock }, profile, { ...target, token })).toBeNull();
+  const options = { directory: '', parent: target.url, token: first.token() };
+  expect(tokenProblem(options, profile)).toContain('no effect on a learner');
 });
 
 it('accepts a new address without a token, if the same authority responds there', async () => {

@@ -74,13 +74,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
       const { migrateDirectory } = await import('../../migrations/migrate-directory.ts');
       await migrateDirectory({ clock, logger }, { ...options, ...context, directory, profile });
     }
-    const problem = tokenProblem(options);
+    const problem = tokenProblem(options, profile);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
-    if (options.parent !== undefined && profile.parent === null)
-      logger.warn(
-        { problem: 'this replica is a learner; to join another parent, use --parent at a voter' },
-        'ignoring --parent and its token',
-      );
     const { stop, ...parts } = await runNode(
       { store, clock, logger, loop: new MachineLoop({ clock, logger }) },
       {

@@ -144,8 +144,11 @@ export async function updateProfile(
   return profile;
 }
 
-/** Why the given token has no effect. Null if it has an effect, or if no token was given. */
-export function tokenProblem({ enrol, join, parent, token, tokenFile }: UpOptions): string | null {
+/** Why the given token has no effect, if it has none. `joined` is the profile after the join. */
+export function tokenProblem(options: UpOptions, joined?: Profile): string | null {
+  const { enrol, join, parent, token, tokenFile } = options;
+  if (parent !== undefined && joined?.parent === null)
+    return '--parent has no effect on a learner; to join another parent, use it at a voter';
   return (token ?? tokenFile) !== undefined && (join ?? parent ?? enrol) === undefined
     ? 'a token needs an address: --join URL for a worker, or --parent URL for a site'
     : null;
