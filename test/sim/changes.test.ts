@@ -341,6 +341,11 @@ test.each([1, 2, 3])('what a preview says is what then happens (seed %i)', async
       resource('Site', name, { values }, { name }),
       resource('ValueSet', 'defaults', { values }),
     );
+    const pin = { ...SHOP, site: 'graz' };
+    if (step === 6)
+      await changer.apply([
+        { type: 'pinSite', ...pin, version: changer.fleet.application.version },
+      ]);
     const parts = pick(
       [setting],
       [shop(members, { placement })],

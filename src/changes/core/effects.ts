@@ -29,9 +29,10 @@ export interface SiteEffect {
   readonly instance?: string;
 }
 
-/** `next` is the service in the copy, whose places `placesOf` finds. */
+/** `next` is the service in `copy`, whose places `placesOf` finds. */
 export function findEffects(
   state: OrchestratorState,
+  copy: OrchestratorState,
   next: ServiceRecord,
   placesOf: FindPlaces,
 ): SiteEffect[] {
@@ -45,10 +46,13 @@ export function findEffects(
   const isPlaced = present && findPlacementTest({}, present, spec, placesOf);
   const effects = instances.map((at): SiteEffect => {
     const { instance, isPinned, site } = at;
-    const isStopped = !isWantedAt(wanted, site) || !isPlaced?.(at);
-    const action = isStopped ? 'stop' : findUpdate(state.specOf(instance), spec, site);
-    const effect = { service, site: site || state.name, instance: instance.id };
-    return { ...effect, action: isPinned ? 'stay' : action };
+    // A pinned site gets new values, but no other release.
+    const pinned = isPinned && copy.instances.get(instance.id);
+    const own = pinned ? copy.specOf(pinned) : spec;
+    const isStopped =
+      !isWantedAt(pinned ? withOwnPatches(own) : wanted, site) || !(pinned || isPlaced?.(at));
+    const action = isStopped ? 'stop' : findUpdate(state.specOf(instance), own, site);
+    return { service, action, site: site || state.name, instance: instance.id };
   });
   if (!isForEachPlace(spec)) {
     const surplus = new Set(instances.map(({ instance }) => instance)).size - next.replicas;

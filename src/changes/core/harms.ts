@@ -87,11 +87,13 @@ export function findHarms(
 }
 
 /** The instances that the release can change, each with what is wanted there now. */
-function listAffected(state: OrchestratorState, { site, subject }: NextRelease) {
+function listAffected(state: OrchestratorState, { isSetting, site, subject }: NextRelease) {
   return servicesOf(state, subject).map((service) => {
     const current = withOwnPatches(currentSpecOf(service));
     const instances = listSiteInstances(state, service)
-      .filter((at) => (site === undefined ? !at.isPinned : `${at.site}/`.startsWith(`${site}/`)))
+      .filter((at) =>
+        site === undefined ? isSetting || !at.isPinned : `${at.site}/`.startsWith(`${site}/`),
+      )
       .map((at) => ({
         ...at,
         before: site === undefined ? current : withOwnPatches(state.specOf(at.instance)),
@@ -254,8 +256,8 @@ function isNarrower(old: Placement, { architecture, labels, near, policy, ...res
 export function describeUnconverted(copy: OrchestratorState, name: string): Harm[] {
   const running = copy.servicesOfApplication(name).flatMap((one) => listSiteInstances(copy, one));
   const paths = new Set(running.map(({ site }) => site));
-  const sites = findStaleSites(copy, name).flatMap((one) =>
-    paths.has(one) ? one || copy.name : [],
+  const sites = [...new Set(findStaleSites(copy, name).flatMap((one) => one.paths))].flatMap(
+    (one) => (paths.has(one) ? one || copy.name : []),
   );
   const text = `${name} cannot be converted now, so the effect on its data is unknown.`;
   return sites.length > 0 ? [{ name: `unchecked:${name}`, text, sites }] : [];

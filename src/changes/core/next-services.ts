@@ -45,6 +45,8 @@ export interface NextRelease {
   readonly site?: string;
   /** Set if the labels of nodes change, so that an unchanged `placement` can select others. */
   readonly isRelabelled?: true;
+  /** Set if only labels or values of sites change. These also reach pinned sites. */
+  readonly isSetting?: boolean;
   isSelected(site: string): boolean;
 }
 
@@ -66,7 +68,9 @@ export function findNextReleases(state: OrchestratorState, change: ApplyChange):
     ({ name }) => {
       const { project } = historyOf(state, name).at(-1) ?? {};
       const subject = `application/${name}`;
-      return project ? { subject, services: listCurrent(state, subject), project } : [];
+      return project
+        ? { subject, services: listCurrent(state, subject), project, isSetting: true }
+        : [];
     },
   );
   const releases = new Map<string, NextRelease>();
@@ -93,7 +97,8 @@ export function findNextReleases(state: OrchestratorState, change: ApplyChange):
 
 type NamedSpec = Pick<ServiceReturn, 'name' | 'spec'>;
 
-interface DeclaredRelease extends Pick<NextRelease, 'isRelabelled' | 'site' | 'subject'> {
+interface DeclaredRelease
+  extends Pick<NextRelease, 'isRelabelled' | 'isSetting' | 'site' | 'subject'> {
   /** Of two with the same name, the later one counts. */
   readonly services: readonly NamedSpec[];
   readonly project?: StoredProject | undefined;

@@ -55,7 +55,7 @@ export class ChangeChecker {
     for (const key of new Set(services.flatMap((keys) => [...keys]))) {
       await nextTurn();
       const service = core.state.services.get(key);
-      if (service) effects.push(findEffects(state, service, this.#placesIn(core)));
+      if (service) effects.push(findEffects(state, core.state, service, this.#placesIn(core)));
     }
     return { basis, results, services, effects: effects.flat(), harms: harms.map(describeHarm) };
   }

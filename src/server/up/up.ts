@@ -74,7 +74,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
       const { migrateDirectory } = await import('../../migrations/migrate-directory.ts');
       await migrateDirectory({ clock, logger }, { ...options, ...context, directory, profile });
     }
-    const problem = tokenProblem(options);
+    const problem = tokenProblem(options, profile);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
     const { stop, ...parts } = await runNode(
       { store, clock, logger, loop: new MachineLoop({ clock, logger }) },

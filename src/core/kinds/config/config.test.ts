@@ -33,7 +33,7 @@ function actionsOf(site: ReturnType<typeof running>, data: Record<string, string
   const current = site.core.state
     .instancesOf('web')
     .filter((one) => one.generation === present.generation);
-  return findEffects(site.core.state, must(state.services.get('web'), 'web'), null)
+  return findEffects(site.core.state, state, must(state.services.get('web'), 'web'), null)
     .filter(({ instance }) => current.some(({ id }) => id === instance))
     .map(({ action }) => action);
 }
