@@ -18,7 +18,7 @@ export const EXIT_CODES = {
   timedOut: { code: 6, meaning: '--timeout reached' },
   pending: {
     code: 7,
-    meaning: '--wait: the rollout is paused, or awaits approval, a window or a soak',
+    meaning: '--wait: a site is offline or pinned, or the rollout is paused or waits',
   },
   interrupted: { code: 130, meaning: 'interrupted by Ctrl-C' },
 } as const satisfies Record<string, { code: number; meaning: string }>;

@@ -96,6 +96,10 @@ export function addUpdateWaitOptions(command: Command, condition: string): Comma
   return command
     .option('--wait', `wait until ${condition}`)
     .option(
+      '--allow-skipped',
+      'with --wait: exit with 0 instead of 7 if sites are offline or pinned',
+    )
+    .option(
       '--timeout <duration>',
       'with --wait: stop waiting after this time (default: after update.deadline plus 1m without progress)',
       durationOption,
@@ -115,6 +119,7 @@ export interface NowFlag {
 
 export interface UpdateWaitFlags {
   readonly wait?: boolean;
+  readonly allowSkipped?: boolean;
   readonly timeout?: number;
 }
 

@@ -67,12 +67,15 @@ test('rollback refuses a --to that is no version, commit or date', async () => {
   expect(rig.backend.submitted).toMatchObject([{ to: { commit: 'abcdef0' } }]);
 });
 
-test('--wait succeeds without an offline site, and names it', async () => {
+test.for([
+  ['', 7],
+  [' --allow-skipped', 0],
+] as const)('--wait%s names an offline site, and exits with %i', async ([flag, code]) => {
   const skipped = { count: 1, reasons: ['ulm has been offline for 3h'] };
   rig.backend.putService(serviceView({ phase: 'DEGRADED', wanted: 2, running: 1, skipped }));
   rig.backend.stageInstance(instanceView());
-  expect(await rig.run('restart web --wait --timeout 5s')).toMatchObject({
-    code: 0,
+  expect(await rig.run(`restart web --wait --timeout 5s${flag}`)).toMatchObject({
+    code,
     stdout: expect.stringContaining('1 of 2 up to date\n  skipped: ulm has been offline for 3h\n'),
   });
 });

@@ -113,7 +113,7 @@ describe('a cluster that is cut off from the root', () => {
     await deployment.until('potsdam runs both', () => potsdam().length === 2, 10_000);
     expect(garching()).toEqual([own]);
     expect((await deployment.cli('--context', 'root', 'status')).stdout).toMatch(
-      /^Sites: +2, 1 connected, offline: garching$/m,
+      /^ +garching: offline$.*^Sites: +2, 1 connected$/ms,
     );
     const both = potsdam();
     deployment.wire('garching').heal();

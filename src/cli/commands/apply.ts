@@ -9,7 +9,7 @@ import type { ApiClient } from '../api/api-client.ts';
 import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient } from '../connect.ts';
 import type { HookContext } from '../feature.ts';
-import { loadHooks, referenceTo } from '../kinds.ts';
+import { loadHooks, type Reference, referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
 import type { Manifest } from '../manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../manifest/prepare-applications.ts';
@@ -103,12 +103,17 @@ export async function applyAndWait(
   if (flags.dryRun) return;
   const namesOf = (wanted: string) =>
     results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
-  if (flags.wait) await waitUntilApplied(context, { before, hooked, namesOf }, flags);
+  const awaited = flags.wait
+    ? await waitUntilApplied(context, { before, hooked, namesOf }, flags)
+    : [];
   const programs = [...namesOf('Application'), ...namesOf('Service')];
-  if (programs.length === 0) return;
-  const { warnOfUnprotected } = await import('../../data/cli/unprotected.ts');
-  // The change has been made, so a failed read must not fail the command.
-  shell.stderr.write(await warnOfUnprotected(client, programs).catch(() => ''));
+  if (programs.length > 0) {
+    const { warnOfUnprotected } = await import('../../data/cli/unprotected.ts');
+    // The change has been made, so a failed read must not fail the command.
+    shell.stderr.write(await warnOfUnprotected(client, programs).catch(() => ''));
+  }
+  if (awaited.length > 0 && !flags.allowSkipped)
+    await (await import('../require-all-sites.ts')).requireAllSites(client, awaited);
 }
 
 interface AppliedResources {
@@ -117,11 +122,12 @@ interface AppliedResources {
   readonly namesOf: (kind: string) => string[];
 }
 
+/** Returns the applications and services that it has waited for. */
 async function waitUntilApplied(
   context: HookContext,
   { before, hooked, namesOf }: AppliedResources,
   flags: ApplyFlags,
-): Promise<void> {
+): Promise<Reference[]> {
   const { client, shell } = context;
   for (const { hooks, kind } of hooked) {
     const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
@@ -130,11 +136,18 @@ async function waitUntilApplied(
   const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
   const updated = before ? await findUpdated(client, before, namesOf('Application')) : [];
   const names = [...new Set([...namesOf('Service'), ...updated])];
-  if (names.length === 0) return;
-  await waitForServices(client, shell, names, flags.timeout);
+  if (names.length > 0) await waitForServices(client, shell, names, flags.timeout);
   for (const name of names) shell.stderr.write(await warningsAbout(client, name));
   if (flags.output === 'text')
     for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
+  const applications = [
+    ...namesOf('Application'),
+    ...names.flatMap((name) => before?.get(name)?.application ?? []),
+  ];
+  return [
+    ...[...new Set(applications)].map((name) => ({ kind: 'application', name })),
+    ...names.flatMap((name) => (before?.get(name)?.application ? [] : { kind: 'service', name })),
+  ];
 }
 
 /** Lets the applied programs, and those that use an applied input, skip maintenance windows. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryBackend } from '../../api/testing/memory-backend.ts';
 import { painter } from '../output/painter.ts';
-import { formatStatus } from './status.ts';
+import { formatNotices, formatStatus } from './status.ts';
 
 test('status says that it does not count the nodes of clusters, if there are clusters', () => {
   const statusWith = (known: number) => {
@@ -16,7 +16,7 @@ test('status shows a notice that several services share once', () => {
   const text = 'stopped by ada, but started at ulm';
   const notices = ['shop-db', 'shop-till'].map((service) => ({ service, text }));
   const status = { ...new MemoryBackend().status(), notices };
-  expect(formatStatus(status, 'https://root:7443', 0, painter(false))).toMatch(
+  expect(formatNotices(status)).toMatch(
     /Stopped or waiting:?\n *shop-db.*shop-till: stopped by ada, but started at ulm\n$/,
   );
 });

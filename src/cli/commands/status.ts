@@ -3,17 +3,16 @@
 import type { Command } from 'commander';
 import { listNames } from '../../core/base/list-names.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
-import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { StatusView } from '../../core/model/views/views.ts';
 import { CLI_FEATURES } from '../../features/cli.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { formatSites, readSites } from '../../services/sites/cli/status-table.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
-import { formatFields, section } from '../output/fields.ts';
+import { formatFields, formatSectionLines, section } from '../output/fields.ts';
 import { formatJson } from '../output/json.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
@@ -24,7 +23,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('status')
     .description(
-      'Shows the orchestrator, its replicas, its parent, its nodes, its services and its alerts.',
+      'Shows the release, health and last backup of each site, the problems, what awaits you, and the orchestrator.',
     );
   addOutputOption(command, ['text', 'json']);
   addExamples(command, 'tendril status', 'tendril --site garching status -o json').action(
@@ -49,22 +48,30 @@ export function register(program: Command, shell: Shell): void {
           paint: painter(wantsColour(shell)),
           lineWidth: lineWidthOf(shell),
         };
-        const parts = await Promise.all(
-          CLI_FEATURES.flatMap((feature) => feature.statusPart?.(client, context) ?? []),
-        );
-        const all = Object.assign({}, status, ...parts.map(({ fields }) => fields));
-        shell.stdout.write(
-          flags.output === 'json'
-            ? formatJson(all)
-            : formatStatus(
-                status,
-                client.transport.destination,
-                context.nowMs,
-                context.paint,
-                await readableNamespaces(client, 'services.read'),
-                await findOfflineSites(client, status),
-              ) + parts.map(({ text }) => text).join(''),
-        );
+        const [sites, ...parts] = await Promise.all([
+          readSites(client),
+          ...CLI_FEATURES.flatMap((feature) => feature.statusPart?.(client, context) ?? []),
+        ]);
+        if (flags.output === 'json') {
+          const all = Object.assign({ ...status, sites }, ...parts.map(({ fields }) => fields));
+          shell.stdout.write(formatJson(all));
+          return;
+        }
+        const namespaces = await readableNamespaces(client, 'services.read');
+        const sections = [
+          formatSites(sites, context),
+          formatNotices(status, context.lineWidth),
+          ...parts.map(({ text }) => text),
+          '\n',
+          formatStatus(
+            status,
+            client.transport.destination,
+            context.nowMs,
+            context.paint,
+            namespaces,
+          ),
+        ];
+        shell.stdout.write(sections.join('').trimStart());
       }),
   );
 }
@@ -87,14 +94,8 @@ function leaderless(error: unknown): null {
   throw error;
 }
 
-/** Listing a large fleet is slow, so this asks only if the counts show that a site is missing. */
-async function findOfflineSites(client: ApiClient, { clusters }: StatusView): Promise<string[]> {
-  if (clusters.connected === clusters.known) return [];
-  return (await client.clusters()).flatMap((site) => (isConnected(site) ? [] : site.name));
-}
-
 /**
- * Formats the output of `tendril status`. `namespaces` lists the namespaces whose services were
+ * Formats the orchestrator's own lines. `namespaces` lists the namespaces whose services were
  * counted, or is null for all.
  */
 export function formatStatus(
@@ -103,7 +104,6 @@ export function formatStatus(
   nowMs: number,
   paint: Painter,
   namespaces: readonly string[] | null = null,
-  offlineSites: readonly string[] = [],
 ): string {
   const { parent, nodes, clusters, instances } = status;
   const connected = ({ known, connected: up }: { known: number; connected: number }) => {
@@ -112,32 +112,31 @@ export function formatStatus(
   };
   const waiting =
     instances.waiting > 0 ? `, ${paint.warn(`${instances.waiting} waiting for a node`)}` : '';
-  const offline =
-    offlineSites.length > 0 ? `, ${paint.warn(`offline: ${listNames(offlineSites)}`)}` : '';
   const counted = (text: string) => {
     if (namespaces === null) return text;
     return namespaces.length > 0 ? `${text} (in your namespaces)` : 'hidden by your roles';
   };
-  const fields = formatFields([
+  return formatFields([
     ['Orchestrator', `${paint.strong(status.name)} (${wordForUsers(status.level)}), ${server}`],
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
     ['Nodes', `${connected(nodes)}${clusters.known > 0 ? ' (excluding sites)' : ''}`],
-    ['Sites', connected(clusters) + offline],
+    ['Sites', connected(clusters)],
     ['Services', counted(String(status.services))],
     ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],
     ['Log', `entry ${status.log.index}, snapshot at ${status.log.snapshotIndex}`],
   ]);
-  return fields + formatNotices(status);
 }
 
 /** The members of an application usually share a notice, which is then shown once. */
-function formatNotices({ notices = [] }: StatusView): string {
-  const lines = [...Map.groupBy(notices, ({ text }) => text)].map(
-    ([text, same]) => `${printable(`${listNames(same.map(({ service }) => service))}: ${text}`)}\n`,
+export function formatNotices({ notices = [] }: StatusView, lineWidth?: number): string {
+  const lines = [...Map.groupBy(notices, ({ text }) => text)].map(([text, same]) =>
+    printable(`${listNames(same.map(({ service }) => service))}: ${text}`),
   );
-  return lines.length > 0 ? section('Stopped or waiting', lines.join('')) : '';
+  return lines.length > 0
+    ? section('Stopped or waiting', formatSectionLines(lines, lineWidth))
+    : '';
 }
 
 /** The status while there is no leader. */

@@ -58,6 +58,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   failed: 'bad',
   offline: 'bad',
   'never-connected': 'dim',
+  idle: 'dim',
   free: 'good',
   used: 'good',
   SUCCEEDED: 'good',

@@ -1,9 +1,9 @@
-/** The data without a backup, in `tendril status` and after `tendril apply`. */
+/** The data that is missing or has no backup, in `tendril status` and after `tendril apply`. */
 import type { ApiClient } from '../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';
 import type { StatusPart } from '../../cli/feature.ts';
 import type { CellContext } from '../../cli/output/columns.ts';
-import { formatSectionTable, section } from '../../cli/output/fields.ts';
+import { formatSectionLines, formatSectionTable, section } from '../../cli/output/fields.ts';
 import { printable } from '../../cli/shell.ts';
 import { listNames } from '../../core/base/list-names.ts';
 import type { VolumeView } from '../../core/model/views/views.ts';
@@ -11,8 +11,8 @@ import type { VolumeView } from '../../core/model/views/views.ts';
 const SHOWN_MAX = 10;
 
 /** No policy helps data that is missing, and a deleted service has no manifest to change. */
-async function listUnprotected(client: ApiClient): Promise<VolumeView[]> {
-  return (await unlessForbidden(client.volumes(), [])).filter(
+function findUnprotected(volumes: readonly VolumeView[]): VolumeView[] {
+  return volumes.filter(
     ({ application, problem, protection }) =>
       protection?.state === 'unprotected' && application !== undefined && !problem,
   );
@@ -37,16 +37,30 @@ export async function readUnprotected(
   client: ApiClient,
   { lineWidth }: Pick<CellContext, 'lineWidth'>,
 ): Promise<StatusPart> {
-  const unprotected = await listUnprotected(client);
+  const volumes = await unlessForbidden(client.volumes(), []);
+  const unprotected = findUnprotected(volumes);
+  const missing = volumes.filter(
+    ({ application, problem }) => application && problem === 'missing',
+  );
   const rows = summarise(unprotected);
   const grid = { head: ['VOLUME', 'NODE', 'REASON'], rows: rows.slice(0, SHOWN_MAX) };
   const table = formatSectionTable(grid, lineWidth) + countOthers(rows);
-  return { fields: { unprotected }, text: rows.length > 0 ? section('Unprotected', table) : '' };
+  const text = rows.length > 0 ? section('Unprotected', table) : '';
+  return { fields: { missing, unprotected }, text: formatMissing(missing, lineWidth) + text };
+}
+
+function formatMissing(volumes: readonly VolumeView[], lineWidth: number | undefined): string {
+  const lines = [...Map.groupBy(volumes, ({ name }) => name)].map(
+    ([name, same]) => `${name} on ${listNames(same.map(({ child }) => child))}`,
+  );
+  const next = 'To continue: tendril volume restore, or tendril volume accept-loss';
+  const text = formatSectionLines([...lines.slice(0, SHOWN_MAX), next], lineWidth);
+  return lines.length > 0 ? section('Missing data', text + countOthers(lines)) : '';
 }
 
 /** The warnings for the data of these applications and services. */
 export async function warnOfUnprotected(client: ApiClient, names: readonly string[]) {
-  const all = await listUnprotected(client);
+  const all = findUnprotected(await unlessForbidden(client.volumes(), []));
   const rows = summarise(all.filter(({ application = '' }) => names.includes(application)));
   const lines = rows
     .slice(0, SHOWN_MAX)

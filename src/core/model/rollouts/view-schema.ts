@@ -5,7 +5,10 @@ import { updateHoldSchema } from './maintenance.ts';
 export const rolloutSiteViewSchema = z.strictObject({
   /** The site's path. */
   name: z.string(),
-  /** `queued`: the site has not been sent the version. `skipped`: the site cannot update now. */
+  /**
+   * `queued`: the site has not been sent the version. `skipped`: the site cannot update now.
+   * `rolled-back`: a person has returned the site to an earlier version.
+   */
   state: z.enum([
     'queued',
     'staging',
@@ -16,6 +19,7 @@ export const rolloutSiteViewSchema = z.strictObject({
     'offline',
     'skipped',
     'pinned',
+    'rolled-back',
   ]),
   /** The version that runs at the site, or null if none does or it is no longer known. */
   version: z.nullable(z.int()),

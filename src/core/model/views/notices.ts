@@ -2,8 +2,10 @@
 import type { ServiceView, StatusView } from './views.ts';
 
 export function noticesOf(services: readonly ServiceView[]): StatusView['notices'] {
-  const notices = services.flatMap(({ name, silence, stop }) =>
-    [silence, stop].flatMap((text) => (text ? { service: name, text } : [])),
+  const notices = services.flatMap(({ awaits, halted, name, silence, stop }) =>
+    [halted && `the rollout is halted: ${halted}`, awaits, silence, stop].flatMap((text) =>
+      text ? { service: name, text } : [],
+    ),
   );
   return notices.length > 0 ? notices : undefined;
 }

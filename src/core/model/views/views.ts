@@ -72,6 +72,8 @@ export const serviceViewSchema = z.strictObject({
   stop: z.optional(z.string()),
   /** Which sites went offline during their switch, and how to continue without them. */
   silence: z.optional(z.string()),
+  /** Why the rollout waits for `tendril rollout promote` or `resume`. */
+  awaits: z.optional(z.string()),
   /** Whether the service's update is waiting for `tendril rollout promote`. */
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */

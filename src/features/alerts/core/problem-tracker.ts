@@ -14,6 +14,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { type AlertStep, AlertTable } from './alerts.ts';
+import { isDownAt } from './causes.ts';
 import { alertLimits } from './limits.ts';
 import { childOf, ProblemBudget } from './problem-budget.ts';
 import {
@@ -202,12 +203,16 @@ export class ProblemTracker {
   }
 
   #hasRecovered(
-    { level, type }: ProblemSubject,
+    subject: ProblemSubject,
     source: string,
-    { lastMs }: Sighting,
+    sighting: Sighting,
     isFiring: boolean,
   ): boolean {
-    const healthyMs = this.#observedMs - lastMs;
+    const { level, type } = subject;
+    // A replacement box reports no alerts at first, although the service is still down there.
+    if (isFiring && source !== OWN_SOURCE && isDownAt(subject, source, this.#views()))
+      sighting.lastMs = this.#observedMs;
+    const healthyMs = this.#observedMs - sighting.lastMs;
     if (isInVolumeRecords({ level, type })) return healthyMs >= RECOVERY_MS;
     if (source !== OWN_SOURCE) {
       if (this.#context.state.children.get(childOf(source))?.record.isRevoked) return true;

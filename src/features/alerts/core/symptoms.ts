@@ -18,7 +18,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { entriesOf, subjectOf } from '../../../releases/core/history.ts';
 import { findRevisionOf, releaseOf } from '../../../releases/core/numbers.ts';
 import { assignedGeneration, siteRecordOf } from '../../../releases/core/site-record.ts';
-import { isRemoved } from '../../../services/applications/core/members.ts';
+import { isRemoved, siblingsOf } from '../../../services/applications/core/members.ts';
 import { haltsOnFailure } from '../../../services/applications/core/trials.ts';
 import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
@@ -35,6 +35,7 @@ import { explainSkippedSites } from '../../../services/values/core/skipped-sites
 import { isInWaves } from '../../../services/waves/core/orders.ts';
 import { AlertTable } from './alerts.ts';
 import { findBackupSymptoms } from './backup-symptoms.ts';
+import { CRASH_LOOP } from './causes.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';
 import { BELOW, idOf, isMachine, OWN_SOURCE, type ProblemSubject } from './problems.ts';
@@ -137,8 +138,11 @@ export class SymptomFinder {
     this.#crashes.set(service.key, crashes);
     const down = isRemoved(service) ? null : findDown(service, crashes, views);
     const { level } = scopeOfName(service.key);
-    const id = idOf({ type: 'ServiceDown', name: service.service, level });
-    const update = findFailedUpdate(service, views.state.part(AlertTable).problems.has(id), views);
+    const { problems } = views.state.part(AlertTable);
+    const isDown = [service, ...siblingsOf(views.state, service)].some((one) =>
+      problems.has(idOf({ type: 'ServiceDown', name: one.service, level })),
+    );
+    const update = findFailedUpdate(service, isDown, views);
     const symptoms = [down, update].flatMap((found) =>
       found ? { ...found, name: service.service, level, source: OWN_SOURCE } : [],
     );
@@ -177,7 +181,7 @@ function findDown(
     ({ type: 'ServiceDown', delayMs, reason }) as const;
   const describe = (some: readonly InstanceProblem[]) => describeProblems(some, views, true);
   const down = problems.filter(({ kind }) => kind === 'down' || kind === 'unplaced');
-  if (crash?.isLoop) return found(0, `crash-looping: ${crash.reason}`);
+  if (crash?.isLoop) return found(0, `${CRASH_LOOP}: ${crash.reason}`);
   if (down.length > 0) return found(DOWN_MS, describe(down));
   if (crash) return found(DOWN_MS, crash.reason);
   const starting = problems.filter(({ kind }) => kind === 'starting');

@@ -197,9 +197,11 @@ test('applications/converted-first: a new site never runs the defaults', () => {
   const shops = twoShops('jena');
   shops.deploy(web('environment: { ID: "${ID:-default}" }'));
   shops.declare('bonn', { ID: 'b' });
+  expect(shops.warning).toBeNull();
   shops.join('bonn');
   shops.run();
   expect(shops.ids).toEqual({ graz: 'g', ulm: 'u', jena: 'default', bonn: undefined });
+  expect(shops.shop.phase).not.toBe('DEGRADED');
   expect(shops.reasonAt('bonn')).toContain('is waiting for the project to be converted');
   shops.follow();
   expect(shops.ids.bonn).toBe('b');

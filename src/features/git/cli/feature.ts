@@ -1,4 +1,5 @@
 import type { CliFeature } from '../../../cli/feature.ts';
+import type { GitSourceView } from '../core/schema.ts';
 
 export const gitCli: CliFeature = {
   commands: [
@@ -15,5 +16,12 @@ export const gitCli: CliFeature = {
       load: () => import('./secret.ts'),
     },
   ],
+  statusPart: async (client, context) =>
+    (await import('../../../cli/failed-resources.ts')).readFailed<GitSourceView>(
+      client,
+      context,
+      { kind: 'gitsource', field: 'failedSources', title: 'Failed Git sources' },
+      ({ reason, state }) => (state === 'failed' ? reason || 'failed' : ''),
+    ),
   resources: [{ kind: 'gitsource', load: () => import('./source-hooks.ts') }],
 };

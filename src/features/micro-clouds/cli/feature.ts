@@ -1,4 +1,5 @@
 import type { CliFeature } from '../../../cli/feature.ts';
+import type { TopologyView } from '../core/kinds/topology/schema.ts';
 
 export const microCloudCli: CliFeature = {
   commands: [
@@ -15,6 +16,13 @@ export const microCloudCli: CliFeature = {
       load: () => import('./topology.ts'),
     },
   ],
+  statusPart: async (client, context) =>
+    (await import('../../../cli/failed-resources.ts')).readFailed<TopologyView>(
+      client,
+      context,
+      { kind: 'topology', field: 'failedTopologies', title: 'Failed topologies' },
+      ({ phase, reason }) => (phase === 'FAILED' ? reason || 'failed' : ''),
+    ),
   listings: [
     {
       kind: 'operation',

@@ -113,6 +113,9 @@ function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): App
 /** How many of the application's services have all of their instances, such as `6/7`. */
 function describeReady({ services }: ApplicationView): string {
   const listed = services.filter(({ isRemoved }) => !isRemoved);
-  const ready = listed.filter(({ running, wanted }) => running >= wanted && running > 0);
+  const ready = listed.filter(
+    ({ hasStartingSites, running, wanted }) =>
+      hasStartingSites || (running >= wanted && running > 0),
+  );
   return `${ready.length}/${listed.length}`;
 }

@@ -56,6 +56,8 @@ export const applicationViewSchema = z.strictObject({
       running,
       wanted,
       skipped,
+      /** The service is ready at all sites, except those at which it is still starting. */
+      hasStartingSites: z.optional(z.literal(true)),
       /** The current version does not have the service, but it has not stopped everywhere yet. */
       isRemoved: z.optional(z.literal(true)),
     }),

@@ -51,9 +51,20 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     halted: services.find((one) => one.halted)?.halted,
     createdAtMs,
     updatedAtMs: current?.createdAtMs ?? createdAtMs,
-    services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
+    services: services.map(({ name, phase, reason, running, skipped, spec, wanted }) => {
       const isGone = isRemoved(must(context.state.services.get(name), name));
-      return { name, phase, reason, running, wanted, skipped, isRemoved: isGone || undefined };
+      const hasStartingSites =
+        (spec.replicas === 'per-site' && phase === 'STARTING' && running > 0) || undefined;
+      return {
+        name,
+        phase,
+        reason,
+        running,
+        wanted,
+        skipped,
+        hasStartingSites,
+        isRemoved: isGone || undefined,
+      };
     }),
     siteLabels: current?.project?.labels,
     versions: listHistory(context.state, `application/${name}`, services.every(isServing)).map(

@@ -7,6 +7,7 @@
 
 import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { describeOffline } from '../../../core/orchestrator/children/offline.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -95,7 +96,8 @@ export function findProblem(
   if (state === 'FAILED' || report?.state === 'RUNNING') return found('down', reason);
   if (report?.lastFailure && report.restarts > 0) return found('down', report.lastFailure.reason);
   if (state === 'LOST' || report?.isDeferred) return found('offline', reason);
-  const isUnplaced = (state === 'REQUESTED' || state === 'REFUSED') && reason !== '';
+  const hasCause = reason !== '' && !reason.includes(AWAITS_CONVERSION);
+  const isUnplaced = (state === 'REQUESTED' || state === 'REFUSED') && hasCause;
   return found(isUnplaced ? 'unplaced' : 'starting', reason);
 }
 

@@ -29,7 +29,7 @@ import { explainStops } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
-import { explainPins } from '../../waves/core/reasons.ts';
+import { explainAwaited, explainPins } from '../../waves/core/reasons.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { activeAssignments } from './assignments.ts';
 import { explainDeletedInstances } from './deletion-reasons.ts';
@@ -51,6 +51,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     wanted,
     context,
   );
+  const isCanaryReady = phase === 'UPDATING' && reason !== '' && reason === canaryReason(service);
+  const awaits = isCanaryReady ? reason : explainAwaited(rolloutOf(context.state, service));
   return {
     name: service.key,
     labels: service.labels,
@@ -77,7 +79,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
         ? spec
         : withShare(service, { ...spec, replicas: service.replicas }),
     failedUpdate: failedUpdateOf(context.state, service),
-    isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
+    isCanaryReady,
+    ...(awaits && !halted && { awaits }),
     hasGivenUp,
     isDeleted: service.deleting || undefined,
     ...(spec.autoscale && { scaling: scalingView(service, context) }),

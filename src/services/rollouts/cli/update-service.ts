@@ -60,6 +60,8 @@ export async function updateService(
       throw error;
     }
     await offerUndo();
+    if (flags.wait && !flags.allowSkipped)
+      await (await import('../../../cli/require-all-sites.ts')).requireAllSites(client, [target]);
   });
 }
 

@@ -182,9 +182,13 @@ export function explainHalt(
   const spec = specs.get(generation);
   const lacksProgram = (one: InstanceRecord) =>
     one.generation !== generation && !!spec && !differsOnlyInRows(context.state.specOf(one), spec);
-  const halting = instances.some(lacksProgram)
+  // A person's rollback of one site halts only a rollout that still has other sites to reach.
+  const others = instances.filter(
+    (one) => !(one.rollback ?? reportedRollback(context, one))?.isRequested,
+  );
+  const halting = others.some(lacksProgram)
     ? instances
-    : instances.filter((one) => sentGenerationOf(one) === generation);
+    : others.filter((one) => sentGenerationOf(one) === generation);
   return (
     explainRollbacks(service, halting, context) || storedHaltOf(context.state, service, halting)
   );

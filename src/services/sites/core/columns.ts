@@ -1,9 +1,9 @@
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import type { SiteView } from './schema.ts';
+import { shownStateOf } from './site-health.ts';
 
 export const siteColumns: readonly KindColumn<SiteView>[] = [
-  // The health of a site is known only while it is online, so one column shows both.
-  { head: 'STATE', value: ({ health, state }) => ({ state: state === 'online' ? health : state }) },
+  { head: 'STATE', value: (site) => ({ state: shownStateOf(site) }) },
   {
     head: 'NODES',
     wide: true,

@@ -135,6 +135,26 @@ const siteServiceViewSchema = z.strictObject({
 });
 export type SiteServiceView = z.output<typeof siteServiceViewSchema>;
 
+const siteReleaseSchema = z.strictObject({
+  kind: z.enum(['Application', 'Service']),
+  name: z.string(),
+  /**
+   * - `present`: the site has the application, and follows its releases.
+   * - `pinned`, `rolled-back`: a person keeps the site on the wanted release.
+   * - `starting`, `blocked`: the site does not have it yet, or cannot get it.
+   * - `unknown`: the site is not online, or has too many services to list them all.
+   */
+  state: z.enum(['present', 'pinned', 'rolled-back', 'starting', 'blocked', 'unknown']),
+  wanted: z.int(),
+  /** The release in the site's last report, or null if none was running. */
+  running: z.nullable(z.int()),
+  /** Why the site is `blocked`. */
+  reason: z.optional(z.string()),
+  /** When all of its data was last copied off the site. Null if never, absent if it needs none. */
+  lastBackupMs: z.optional(z.nullable(z.number())),
+});
+export type SiteRelease = z.output<typeof siteReleaseSchema>;
+
 /** `source` is the resource that wins, and `sites` says which sites that resource is for. */
 const inputSchema = z.strictObject({ name: z.string(), source: z.string(), sites: z.string() });
 
@@ -158,8 +178,8 @@ export const siteViewSchema = z.strictObject({
     ...linkViewFields,
   }),
   state: z.enum(['online', 'offline', 'never-connected']),
-  /** `unknown` unless the site is online. */
-  health: z.enum(['healthy', 'updating', 'degraded', 'failed', 'unknown']),
+  /** `unknown` unless the site is online, and `idle` if every per-site service leaves it out. */
+  health: z.enum(['healthy', 'updating', 'degraded', 'failed', 'idle', 'unknown']),
   /** Why the site is not healthy, cause first. Empty if it is. */
   reason: z.string(),
   /**
@@ -189,6 +209,8 @@ export const siteViewSchema = z.strictObject({
     z.strictObject({ name: z.string(), state: z.string(), condition: z.optional(z.string()) }),
   ),
   services: z.array(siteServiceViewSchema),
+  /** The applications and single services that were declared here, and belong at the site. */
+  releases: z._default(z.array(siteReleaseSchema), []),
   /** The applications and services that are pinned at the site. Not in lists. */
   pins: z.optional(
     z.array(z.strictObject({ kind: z.string(), name: z.string(), version: z.int() })),

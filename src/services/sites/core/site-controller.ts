@@ -23,6 +23,9 @@ export class SiteController implements FeatureController {
   #hasNewStatuses = true;
   /** Set with each tick, so that a burst of changes leads to one report. */
   #isRefreshDue = false;
+  readonly #generations = new Map<string, number | undefined>();
+  /** A release changes what is wanted at sites that report nothing new. */
+  #hasNewReleases = false;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -33,6 +36,15 @@ export class SiteController implements FeatureController {
         this.#index.followSession(name);
         if (!context.state.children.has(name)) this.#store.childRemoved(name);
         this.#publishChanges();
+      },
+      serviceChanged: (key) => {
+        const { generation, owner } = context.state.services.get(key) ?? {};
+        if (owner !== 'user' || generation === this.#generations.get(key)) return;
+        this.#generations.set(key, generation);
+        this.#hasNewReleases = true;
+      },
+      serviceRemoved: (key) => {
+        if (this.#generations.delete(key)) this.#hasNewReleases = true;
       },
       observationsReset: () => {
         this.#index.reset();
@@ -91,6 +103,9 @@ export class SiteController implements FeatureController {
 
   timePassed(): void {
     this.#isRefreshDue = true;
+    if (!this.#hasNewReleases) return;
+    this.#hasNewReleases = false;
+    for (const path of this.#index.statuses().keys()) this.#notifyWatchers(path);
   }
 
   completePeerReport(report: PeerReport): PeerReport {
@@ -134,7 +149,11 @@ export class SiteController implements FeatureController {
     for (const path of this.#index.takeChanged()) {
       this.#hasNewStatuses = true;
       this.#store.statusChanged(path);
-      this.#context.emit({ type: 'changed', kind: 'resource', name: `${SITE_KIND}/${path}` });
+      this.#notifyWatchers(path);
     }
+  }
+
+  #notifyWatchers(path: string): void {
+    this.#context.emit({ type: 'changed', kind: 'resource', name: `${SITE_KIND}/${path}` });
   }
 }

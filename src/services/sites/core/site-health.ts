@@ -1,4 +1,5 @@
-/** Sums up the nodes, services and tasks of a site in one word and one reason. */
+/** Sums up what is wanted at a site and what it has reported, in one word and one reason. */
+import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 
 type ServiceFacts = Pick<
@@ -8,6 +9,7 @@ type ServiceFacts = Pick<
 
 interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices'> {
   readonly services: readonly ServiceFacts[];
+  readonly releases?: SiteView['releases'];
 }
 
 const CHANGING: readonly string[] = ['UPDATING', 'MIGRATING', 'STOPPING', 'TERMINATED'];
@@ -30,29 +32,46 @@ export function healthOfService(service: ServiceFacts): SiteView['health'] {
   return state === 'REQUESTED' && reason !== '' ? 'degraded' : 'updating';
 }
 
+/** The health of a site is known only while it is online, so one word stands for both. */
+export function shownStateOf({ health, state }: Pick<SiteView, 'health' | 'state'>) {
+  return state === 'online' ? health : state;
+}
+
 export function isNodeDown(state: string): boolean {
   return state === 'offline' || state === 'faulty';
 }
 
 /** The health of an online site. A failed node is named first, because it explains the rest. */
 export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason'> {
-  const { counts, failedTasks, nodes, services, skippedServices = [] } = site;
+  const { counts, failedTasks, nodes, releases = [], services, skippedServices = [] } = site;
   if (counts.nodes === 0) return { health: 'unknown', reason: 'has reported no nodes of its own' };
   const having = (health: SiteView['health']) =>
     services.filter((service) => healthOfService(service) === health).map(describeService);
   const failed = having('failed');
+  const skipped = (isBrief: boolean) =>
+    skippedServices
+      .filter(({ reason }) => isBrief === (reason === AWAITS_CONVERSION))
+      .map(({ name, reason }) =>
+        isBrief ? `${name}: the site ${reason}` : `${reason} for ${name}`,
+      );
+  // A missing input already explains why a release has not arrived.
+  const absent = (state: 'blocked' | 'starting') =>
+    releases
+      .filter((one) => one.state === state && skippedServices.length === 0)
+      .map(({ name, reason = 'starting' }) => `${name}: ${reason}`);
   const problems = [
     ...nodes.filter(({ state }) => isNodeDown(state)).map(describeNode),
     ...failed,
     ...having('degraded'),
-    ...skippedServices.map(({ name, reason }) => `${reason} for ${name}`),
+    ...skipped(false),
+    ...absent('blocked'),
     ...failedTasks.map(({ name, reason }) => `task ${name} failed${reason && `: ${reason}`}`),
   ];
   if (problems.length > 0) {
     const isDown = failed.length > 0 || counts.onlineNodes === 0;
     return { health: isDown ? 'failed' : 'degraded', reason: firstOf(problems) };
   }
-  const changes = having('updating');
+  const changes = [...having('updating'), ...skipped(true), ...absent('starting')];
   if (changes.length > 0) return { health: 'updating', reason: firstOf(changes) };
   const warned = nodes.filter(({ condition }) => condition !== undefined);
   return { health: 'healthy', reason: firstOf(warned.map(describeNode)) };

@@ -19,7 +19,6 @@ import {
 import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { commitOfRelease } from '../../../releases/core/numbers.ts';
-import { releaseAtSite } from '../../../releases/core/running.ts';
 import { findClaim } from '../../enrolment/core/state.ts';
 import {
   findSkippedServices,
@@ -33,18 +32,24 @@ import type { SiteServiceView, SiteView } from './schema.ts';
 import { isWildcard, listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
+import { SiteReleases } from './site-releases.ts';
 
 /** The views of all sites, declared or not, sorted by path. */
 export function siteViews(context: ViewContext): SiteView[] {
   const paths = new Set(declaredSites(context.state).map(({ name }) => name));
   for (const path of context.local(SiteIndex).statuses().keys()) paths.add(path);
-  const skipped = findSkippedServices(context.state);
-  return [...paths].sort().flatMap((path) => listedSite(path, context, skipped) ?? []);
+  const [skipped, releases] = [findSkippedServices(context.state), new SiteReleases(context)];
+  return [...paths].sort().flatMap((path) => listedSite(path, context, skipped, releases) ?? []);
 }
 
 /** Returns null unless the path is that of a declared Site, or of a cluster with its own nodes. */
 export function siteView(path: string, context: ViewContext): SiteView | null {
-  const site = listedSite(path, context, findSkippedServices(context.state));
+  const site = listedSite(
+    path,
+    context,
+    findSkippedServices(context.state),
+    new SiteReleases(context),
+  );
   if (!site) return null;
   const { state } = context;
   const pins = pinsAtSite(state, path);
@@ -60,13 +65,9 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
 }
 
 /** The commits of the releases that the site runs. */
-function findSiteCommits(site: SiteView, context: ViewContext): SiteView['commits'] {
-  const { state } = context;
-  const own = site.services.filter(({ declaredAt }) => declaredAt === 'here');
-  const applications = own.flatMap(({ name }) => state.services.get(name)?.application ?? []);
-  const commits = [...new Set(applications)].sort().flatMap((name) => {
-    const release = releaseAtSite(site.name, state.servicesOfApplication(name), context);
-    const commit = commitOfRelease(state, `application/${name}`, release);
+function findSiteCommits({ releases }: SiteView, { state }: ViewContext): SiteView['commits'] {
+  const commits = releases.flatMap(({ kind, name, running }) => {
+    const commit = kind === 'Application' && commitOfRelease(state, `application/${name}`, running);
     return commit ? { name, commit } : [];
   });
   return commits.length > 0 ? commits : undefined;
@@ -83,7 +84,12 @@ function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteV
   return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 
-function listedSite(path: string, context: ViewContext, skipped: SkippedServices): SiteView | null {
+function listedSite(
+  path: string,
+  context: ViewContext,
+  skipped: SkippedServices,
+  wanted: SiteReleases,
+): SiteView | null {
   const declared = declaredSite(context.state, path);
   const isRoot = declared !== undefined && path === context.state.name;
   const status = context.local(SiteIndex).statusOf(path) ?? (isRoot ? rootStatusOf(context) : null);
@@ -93,7 +99,7 @@ function listedSite(path: string, context: ViewContext, skipped: SkippedServices
   const joinedAtMs = context.state.children.get(splitSitePath(path)[0])?.record.joinedAtMs ?? 0;
   const region = regionOfSite(path);
   const depth = path.split('/').length;
-  const { health, lastContactMs, offlineSinceMs, reason, state } = contactOf(path, status, context);
+  const { lastContactMs, offlineSinceMs, reason, state } = contactOf(path, status, context);
   const skippedServices = skipped.get(path);
   const view: SiteView = {
     name: path,
@@ -103,7 +109,7 @@ function listedSite(path: string, context: ViewContext, skipped: SkippedServices
     updatedAtMs: declared?.updatedAtMs ?? joinedAtMs,
     spec: declared?.spec ?? (region === '' ? {} : { region }),
     state,
-    health,
+    health: 'unknown',
     reason: isRevoked ? 'revoked' : reason,
     lastContactMs,
     offlineSinceMs,
@@ -111,30 +117,30 @@ function listedSite(path: string, context: ViewContext, skipped: SkippedServices
     counts,
     nodes,
     services: services.map((service) => serviceAtSite(service, depth)),
+    releases: wanted.at(path, status),
     failedTasks,
+    ...(skippedServices && { skippedServices }),
   };
-  if (!skippedServices) return view;
-  const site = { ...view, skippedServices };
-  return state === 'online' ? { ...site, ...healthOfSite(site) } : site;
+  if (state !== 'online') return view;
+  const { health, reason: cause } = healthOfSite(view);
+  const isLeftOut = wanted.hasPerSiteServices && counts.services + view.releases.length === 0;
+  return health === 'healthy' && isLeftOut
+    ? Object.assign(view, { health: 'idle', reason: cause || 'no application selects it' })
+    : Object.assign(view, { health, reason: isRevoked ? view.reason : cause });
 }
 
-type SiteContact = Pick<
-  SiteView,
-  'state' | 'health' | 'reason' | 'lastContactMs' | 'offlineSinceMs'
->;
+type SiteContact = Pick<SiteView, 'state' | 'reason' | 'lastContactMs' | 'offlineSinceMs'>;
 
 function contactOf(path: string, status: SiteStatus | null, context: ViewContext): SiteContact {
   const index = context.local(SiteIndex);
   if (status?.contact === 'online') {
-    const { health, reason } = healthOfSite(status.overview);
     const link = context.observations.children.get(splitSitePath(path)[0]);
     const lastContactMs = link?.lastHeardMs ?? status.lastContactMs;
-    return { state: 'online', health, reason, lastContactMs, offlineSinceMs: null };
+    return { state: 'online', reason: '', lastContactMs, offlineSinceMs: null };
   }
-  const health = 'unknown';
   if (!status) {
     const reason = explainAbsence(path, index);
-    return { state: 'never-connected', health, reason, lastContactMs: null, offlineSinceMs: null };
+    return { state: 'never-connected', reason, lastContactMs: null, offlineSinceMs: null };
   }
   const { contact, lastContactMs } = status;
   const isExact = contact === 'offline';
@@ -142,7 +148,6 @@ function contactOf(path: string, status: SiteStatus | null, context: ViewContext
   const ownReason = isExact ? '' : 'no contact since its orchestrator restarted';
   return {
     state: 'offline',
-    health,
     reason: region === null ? ownReason : `region ${region} is offline`,
     lastContactMs,
     offlineSinceMs: Math.max(lastContactMs, isExact ? 0 : index.unconfirmedSinceMs(path)),
@@ -197,6 +202,7 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
       ? site.counts
       : { ...site.counts, services: services.length, readyServices },
     services,
+    releases: site.releases.filter(mayRead('services.read')),
     commits: site.commits?.filter(mayRead('services.read')),
     skippedServices: site.skippedServices?.filter(mayRead('services.read')),
     pins: site.pins?.filter(mayRead('services.read')),

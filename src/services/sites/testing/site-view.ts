@@ -19,6 +19,7 @@ export function siteViewOf(name: string, fields: Partial<SiteView> = {}): SiteVi
     counts: { nodes: 1, onlineNodes: 1, services: 0, readyServices: 0 },
     nodes: [],
     services: [],
+    releases: [],
     failedTasks: [],
     ...fields,
   };

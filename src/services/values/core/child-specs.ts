@@ -10,6 +10,7 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
 import { isForProgram, keysInTemplates, type SecretUse } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
@@ -167,6 +168,12 @@ export function isChildExcluded({ siteTable: table }: ServiceSpec, path: string)
   return [...rowsFor(table, path).values()].every((row) => patchIn(table, row) === EXCLUDED_PATCH);
 }
 
+/** Whether the labels of a per-site project select the site. Undefined for any other spec. */
+export function isSiteInProject({ siteTable: table }: ServiceSpec, path: string) {
+  if (!table?.inputs.includes(PATCH_INPUT)) return undefined;
+  return patchIn(table, rowOfSite(table, path)) !== EXCLUDED_PATCH;
+}
+
 function withValuesOf<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
   const patch = patchIn(table, row);
   return withSiteValues(patch ? withPatch(spec, readPatch(patch)) : spec, (input) => {
@@ -212,7 +219,7 @@ export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> 
 
 function findProblemInRow(table: SiteTable, row: SiteRow): string | undefined {
   const missing = table.inputs.filter((_, column) => row[column] === null);
-  if (missing.includes(PATCH_INPUT)) return 'is waiting for the project to be converted for it';
+  if (missing.includes(PATCH_INPUT)) return AWAITS_CONVERSION;
   const { problem } = readPatch(patchIn(table, row) ?? '{}');
   if (problem !== undefined) return problem;
   if (missing.length > 0) return `lacks ${listNames(missing.map(describeInput))}`;

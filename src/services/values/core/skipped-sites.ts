@@ -1,5 +1,6 @@
 /** Says which sites a service skips because they lack an input (values/skip-if-missing). */
 import { must } from '../../../core/base/assert.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -52,7 +53,9 @@ export function warnOfNewProblems(
   before: ServiceSpec,
 ): string | null {
   const known = problemsOfSites(before);
-  const added = [...problemsOfSites(spec)].filter(([path, text]) => known.get(path) !== text);
+  const added = [...problemsOfSites(spec)].filter(
+    ([path, text]) => text !== AWAITS_CONVERSION && known.get(path) !== text,
+  );
   const listed = listSkipped(added.map(([path, text]) => [path || 'an undeclared site', text]));
   return listed && `${name} ${listed}`;
 }

@@ -21,7 +21,18 @@ interface RolloutDelay {
 export function sitesToUpdate({ waves }: RolloutView): RolloutSiteView[] {
   return waves
     .flatMap(({ name, sites }) => (name === NOT_UPDATED ? [] : sites))
-    .filter(({ state }) => state !== 'pinned');
+    .filter(({ state }) => state !== 'pinned' && state !== 'rolled-back');
+}
+
+/** The sites that lack the release or may lack it, and that no waiting will change. */
+export function findSkippedInRollout({ state, version, waves }: RolloutView): RolloutSiteView[] {
+  const lasting = ['pinned', 'rolled-back', 'skipped', 'failed'];
+  const sites = waves.flatMap((wave) => wave.sites);
+  if (state === 'awaiting-approval' && sites.length > 1) lasting.push('queued');
+  return sites.filter(
+    (site) =>
+      site.state === 'offline' || (lasting.includes(site.state) && site.version !== version),
+  );
 }
 
 function releasedSites({ waves }: RolloutView): RolloutSiteView[] {

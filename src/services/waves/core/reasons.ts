@@ -15,6 +15,11 @@ export function explainWaves(rollout: RolloutRecord | undefined): string {
   return current ? `wave ${current.wave.name} is ${soak ? 'soaking' : 'released'}` : '';
 }
 
+/** Empty unless only a person can continue the rollout. */
+export function explainAwaited(rollout: RolloutRecord | undefined): string {
+  return rollout?.isPaused || rollout?.progress.awaited ? explainWaves(rollout) : '';
+}
+
 export function explainPins(rollout: RolloutRecord | undefined): string {
   const pins = rollout?.pins.map(({ site, version }) => `${site} to version ${version}`) ?? [];
   return pins.length > 0 ? `pinned: ${listNames(pins)}` : '';

@@ -69,7 +69,7 @@ const STATE_ORDER: readonly SiteProgress['state'][] = [
 ];
 
 const ACTIVE: SiteProgress = { state: 'active', reason: '' };
-const OFFLINE: SiteProgress = { state: 'offline', reason: 'the site is offline' };
+export const OFFLINE: SiteProgress = { state: 'offline', reason: 'the site is offline' };
 
 function worstOf<One extends SiteProgress>(one: One | undefined, other: One): One {
   // The other members of an application wait for the one that is downloading.

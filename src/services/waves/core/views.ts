@@ -13,12 +13,14 @@ import { releaseAtSite } from '../../../releases/core/running.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { silentSitesOf } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
+import { SiteIndex } from '../../sites/core/site-index.ts';
+import { SiteReleases } from '../../sites/core/site-releases.ts';
 import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { servicesOfRollout, subjectOfRollout, wavePolicyOf } from './records.ts';
-import type { RolloutSite } from './site-states.ts';
-import { assessSites } from './site-states.ts';
+import type { RolloutSite, SiteProgress } from './site-states.ts';
+import { assessSites, OFFLINE } from './site-states.ts';
 import { judgeWave } from './waves.ts';
 
 type WaveView = RolloutView['waves'][number];
@@ -27,17 +29,17 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
   const { state } = context;
   const { isUrgent, kind, name, progress, startedAtMs } = rollout;
   const sites = assessSites(rollout, context);
+  const shownSites = withSiteStates(sites, rollout, context);
   const subject = subjectOfRollout(rollout);
   const services = servicesOfRollout(state, rollout);
   const version = services[0] ? releaseOf(state, services[0]) : 0;
   const commitOf = (release: number | null) => commitOfRelease(state, subject, release)?.id;
   const siteView = (path: string): RolloutSiteView => {
-    const { isAffected: _, shown, ...own } = must(sites.get(path), path);
-    const site = shown ?? own;
+    const site = must(shownSites.get(path), path);
     const running = site.state === 'active' ? version : releaseAtSite(path, services, context);
     return { name: path, ...site, version: running, commit: commitOf(running) };
   };
-  const overall = describeRollout(rollout, [...sites.values()], context);
+  const overall = describeRollout(rollout, [...sites.values()], [...shownSites.values()], context);
   const policy = wavePolicyOf(rollout);
   const planned = policy ? planWaves(state, policy, progress, sites) : [];
   const waves = planned.map(({ sites: paths, wave }, at): WaveView => {
@@ -46,7 +48,7 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
     return { name: wave.name, ...own, sites: paths.map(siteView) };
   });
   const listed = new Set(planned.flatMap((one) => one.sites));
-  const others = [...sites.keys()].filter((path) => !listed.has(path)).sort();
+  const others = [...shownSites.keys()].filter((path) => !listed.has(path)).sort();
   if (others.length > 0) {
     const isDone = policy || overall.state === 'complete';
     const shared = isDone ? 'complete' : overall.state === 'halted' ? 'failed' : 'released';
@@ -62,6 +64,27 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
     startedAtMs,
     waves,
   };
+}
+
+/** Adds what the waves ignore: the sites that have no instance, and a person's rollback. */
+function withSiteStates(
+  sites: ReadonlyMap<string, RolloutSite>,
+  rollout: RolloutRecord,
+  context: ViewContext,
+): ReadonlyMap<string, SiteProgress> {
+  const all = new Map<string, SiteProgress>();
+  for (const [path, { isAffected: _, shown, ...own }] of sites) all.set(path, shown ?? own);
+  const releases = new SiteReleases(context, [rollout]);
+  for (const [path, status] of context.local(SiteIndex).statuses()) {
+    const [{ reason = '', state } = {}] = releases.at(path, status);
+    const known = all.get(path);
+    if (state === 'rolled-back') all.set(path, { state, reason: known?.reason ?? '' });
+    else if (known || !state) continue;
+    else if (status.contact !== 'online') all.set(path, OFFLINE);
+    else if (state === 'blocked') all.set(path, { state: 'skipped', reason });
+    else if (state === 'starting') all.set(path, { state: 'queued', reason });
+  }
+  return all;
 }
 
 function describeWave(
@@ -81,6 +104,7 @@ function describeWave(
 function describeRollout(
   rollout: RolloutRecord,
   sites: readonly RolloutSite[],
+  shown: readonly SiteProgress[],
   context: ViewContext,
 ): Pick<RolloutView, 'state' | 'reason' | 'silentSites'> {
   const { cause, isPaused, progress } = rollout;
@@ -105,8 +129,8 @@ function describeRollout(
   const isLatest = services.map((one) => currentVersion(one)?.createdAtMs === latestMs);
   const failure =
     cause === 'rollback' && views.find((one, at) => one.failedUpdate && isLatest[at])?.failedUpdate;
-  const { length: running } = sites.filter((one) => (one.shown ?? one).state === 'active');
-  const summary = `${running} of ${sites.length} sites run this version`;
+  const { length: running } = shown.filter((one) => one.state === 'active');
+  const summary = `${running} of ${shown.length} sites run this version`;
   const reason = [failure ? failure.reason : waiting, summary].filter(Boolean).join('; ');
   const isOpen = wavePolicyOf(rollout) ? !progress.isComplete : count('active', 'pinned') === 0;
   const isBusy = count('queued', 'staging', 'staged', 'updating') > 0;

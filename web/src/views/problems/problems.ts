@@ -9,6 +9,7 @@ import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { OrchestratorBackupStatus } from '../../../../src/features/recovery/core/schema.ts';
 import type { ApplicationView } from '../../../../src/services/applications/core/view-schema.ts';
+import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
@@ -24,7 +25,9 @@ import { clusterHref, findSite, nodeHref, offlineSiteOf, sites } from '../../sta
 import { href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { isCoveredByApplication } from '../applications/failed-updates.ts';
+import { rolloutHref } from '../rollouts/rollouts.ts';
 import { isUnplaced } from '../services/unplaced.ts';
+import { SITE_STATES } from '../sites/site-filter.ts';
 
 export interface OpenProblem {
   /** What has the problem, such as `service/pos`. Each subject is listed once. */
@@ -37,7 +40,6 @@ export interface OpenProblem {
 
 const ALERTS_MS = 5_000;
 const SITES_NAMED = 8;
-const OFFLINE_SITES = 'sites/offline';
 
 /** The problems that follow from the watch, which shows them before their alerts fire. */
 const watchedProblems = computed((): OpenProblem[] => {
@@ -48,6 +50,7 @@ const watchedProblems = computed((): OpenProblem[] => {
     ...chosen.services.value.flatMap((one) => serviceProblem(one, unplaced.has(one.name))),
     ...applications.value.flatMap(applicationProblem),
     ...children.value.flatMap(childProblem),
+    ...sites.value.flatMap(siteProblem),
   ];
 });
 
@@ -97,7 +100,7 @@ function offlineProblem(): OpenProblem[] {
   const isOne = names.length === 1;
   return [
     {
-      subject: OFFLINE_SITES,
+      subject: 'sites/offline',
       health: 'bad',
       title: isOne ? `Site ${first} is offline` : `${names.length} sites are offline`,
       detail: isOne
@@ -108,8 +111,20 @@ function offlineProblem(): OpenProblem[] {
   ];
 }
 
+function siteProblem({ health, name, reason: detail }: SiteView): OpenProblem | [] {
+  if (health !== 'failed' && health !== 'degraded') return [];
+  const title = `Site ${name} ${health === 'failed' ? 'has failed' : 'is degraded'}`;
+  return {
+    subject: `site/${name}`,
+    health: SITE_STATES[health].health,
+    title,
+    detail,
+    href: href('sites', name),
+  };
+}
+
 function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem | [] {
-  const { name, phase, reason, running, wanted, failedUpdate } = service;
+  const { application, awaits, name, phase, reason, running, wanted, failedUpdate } = service;
   const problem = (health: HealthLevel, title: string, detail = reason): OpenProblem => ({
     subject: `service/${name}`,
     health,
@@ -125,8 +140,20 @@ function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem
       `Service ${name} ${running > 0 ? 'has instances that are' : 'is'} not placed`,
     );
   if (phase === 'DEGRADED')
-    return problem(health, `Service ${name} is degraded, ${running} of ${wanted} ready`);
+    return problem(
+      health,
+      `Service ${name} is degraded${running < wanted ? `, ${running} of ${wanted} ready` : ''}`,
+    );
   if (isProblem(health)) return problem(health, `Service ${name} is not running`);
+  if (awaits) {
+    const target = application ?? name;
+    const waiting = problem('warning', `The rollout of ${target} is waiting for you`, awaits);
+    return {
+      ...waiting,
+      subject: `rollout/${target}`,
+      href: rolloutHref(application ? 'Application' : 'Service', target),
+    };
+  }
   if (failedUpdate === null || isCoveredByApplication(name, applications.value)) return [];
   return problem('warning', `The update of service ${name} was rolled back`, failedUpdate.reason);
 }
@@ -186,7 +213,7 @@ function childProblem(child: ChildView): OpenProblem | [] {
 
 function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   const { id, type, kind, name, declaredAt } = alert;
-  if (!isAlertChosen(alert)) return [];
+  if (!isAlertChosen(alert) || (type === 'SiteOffline' && findSite(name))) return [];
   // An alert has the same subject as the problem that the watch shows for it, if there is one.
   const isTraffic = type === 'SiteTraffic' || type === 'NodeTraffic';
   const isWatched =
@@ -196,7 +223,7 @@ function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   const isOwnUpdate = type === 'UpdateFailed' && declaredAt === 'here';
   if (isOwnUpdate && isCoveredByApplication(name, applications.value)) return [];
   return {
-    subject: type === 'SiteOffline' ? OFFLINE_SITES : isWatched ? `${kind}/${name}` : id,
+    subject: isWatched ? `${kind}/${name}` : id,
     health: alertCondition(alert).health,
     title: alertTitle(alert),
     detail: alert.reason,

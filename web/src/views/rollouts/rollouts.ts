@@ -27,6 +27,7 @@ const HEALTH: Readonly<Record<AnyState, HealthLevel>> = {
   staged: 'idle',
   queued: 'idle',
   pinned: 'idle',
+  'rolled-back': 'idle',
   active: 'good',
   complete: 'good',
 };

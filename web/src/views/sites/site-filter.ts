@@ -1,5 +1,6 @@
 /** Classifies, filters and orders the sites of the Sites page. */
 import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
+import { shownStateOf } from '../../../../src/services/sites/core/site-health.ts';
 import type { HealthCondition } from '../../state/health.ts';
 
 /** The states that the page counts, in the order in which it lists their sites. */
@@ -10,23 +11,20 @@ export const SITE_STATES = {
   unknown: { health: 'warning', label: 'unknown' },
   updating: { health: 'busy', label: 'updating' },
   'never-connected': { health: 'idle', label: 'not joined' },
+  idle: { health: 'idle', label: 'idle' },
   healthy: { health: 'good', label: 'healthy' },
 } as const satisfies Record<string, HealthCondition>;
 export type ShownSiteState = keyof typeof SITE_STATES;
 
 const ORDER = Object.keys(SITE_STATES);
 
-export function stateOfSite({ health, state }: SiteView): ShownSiteState {
-  return state === 'online' ? health : state;
-}
-
 export function siteCondition(site: SiteView): HealthCondition {
-  return SITE_STATES[stateOfSite(site)];
+  return SITE_STATES[shownStateOf(site)];
 }
 
 /** A site with a lower rank needs attention sooner. */
 export function rankOfSite(site: SiteView): number {
-  return ORDER.indexOf(stateOfSite(site));
+  return ORDER.indexOf(shownStateOf(site));
 }
 
 /** The labels of a site, as `KEY=VALUE`. */

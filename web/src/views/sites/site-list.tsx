@@ -2,6 +2,7 @@
 
 import { useMemo } from 'preact/hooks';
 import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
+import { shownStateOf } from '../../../../src/services/sites/core/site-health.ts';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Page } from '../../components/page.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -19,7 +20,6 @@ import {
   rankOfSite,
   SITE_STATES,
   siteCondition,
-  stateOfSite,
 } from './site-filter.ts';
 import { conditionAtSite, LastContact, SiteLabels } from './site-parts.tsx';
 import { WaitingMachines } from './waiting-machines.tsx';
@@ -91,7 +91,7 @@ export function SiteList() {
     [all, filters],
   );
   const state = filters.get('state') ?? '';
-  const shown = state === '' ? matching : matching.filter((site) => stateOfSite(site) === state);
+  const shown = state === '' ? matching : matching.filter((site) => shownStateOf(site) === state);
   return (
     <Page title="Sites" actions={<AddSiteButton />}>
       <ProblemList problems={problems} />
@@ -160,7 +160,7 @@ function Counts({ matching, chosen }: CountsProps) {
     .map(([state, condition]) => ({
       state,
       condition,
-      count: matching.filter((site) => stateOfSite(site) === state).length,
+      count: matching.filter((site) => shownStateOf(site) === state).length,
     }))
     .filter(({ state, count }) => count > 0 || state === chosen || ALWAYS_COUNTED.includes(state));
   return (

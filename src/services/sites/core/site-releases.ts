@@ -1,0 +1,206 @@
+/**
+ * Compares the releases that this orchestrator wants at a site with those that the site has
+ * reported. The health of a site, the view of a rollout and `tendril status` rest on the result.
+ *
+ *  - sites/wanted-without-instance: A site that a service selects has a wanted release even if no
+ *    instance can be placed there, so it is not healthy merely because it runs nothing.
+ */
+
+import { isEqual } from '../../../core/base/equal.ts';
+import type { SiteStatus } from '../../../core/model/sites/overview.ts';
+import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { admits } from '../../../core/placement/dedication.ts';
+import {
+  explainPermanently,
+  matchesPlacement,
+  suitsAvailableNode,
+} from '../../../core/placement/explain.ts';
+import { worstBackupOf } from '../../../data/core/backup-status.ts';
+import { type DataRecord, pathOfNode } from '../../../data/core/data-table.ts';
+import { DataUsers } from '../../../data/core/protection.ts';
+import { releaseOf } from '../../../releases/core/numbers.ts';
+import { releaseAtSite } from '../../../releases/core/running.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
+import { findProblem } from '../../reconcile/core/service-health.ts';
+import { DemandCache } from '../../scheduling/core/demands.ts';
+import { isSiteInProject } from '../../values/core/child-specs.ts';
+import { clusterOfInstance } from '../../waves/core/orders.ts';
+import { type RolloutRecord, RolloutTable, servicesOfRollout } from '../../waves/core/records.ts';
+import type { SiteRelease } from './schema.ts';
+import { SiteIndex } from './site-index.ts';
+
+/** An application or a single service. */
+interface ReleasedSubject {
+  readonly rollout: RolloutRecord;
+  readonly services: readonly ServiceRecord[];
+  /** The members that `placement` or the labels of a project put at sites. */
+  readonly perSite: readonly ServiceRecord[];
+  readonly release: number;
+}
+
+/** Why a site that should run a subject does not list it. Empty while it is on its way. */
+type Obstacle = string;
+
+const AVAILABLE = { connected: true, cordoned: false, instancesOfService: 0 } as const;
+
+/** Keeps indexes of the state, so an object serves only one response. */
+export class SiteReleases {
+  readonly #context: ViewContext;
+  readonly #subjects: readonly ReleasedSubject[];
+  readonly #demands: DemandCache;
+  readonly #instances = new Map<string, ReadonlyMap<string, InstanceRecord>>();
+  readonly #data = new Map<string, ReadonlyMap<string, readonly DataRecord[]>>();
+  #users: DataUsers | undefined;
+
+  constructor(context: ViewContext, rollouts?: readonly RolloutRecord[]) {
+    const { state } = context;
+    this.#context = context;
+    this.#demands = new DemandCache(state, 'spread');
+    const all = rollouts ?? [...state.part(RolloutTable).bySubject.values()];
+    this.#subjects = all
+      .toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
+      .flatMap((rollout) => {
+        const services = servicesOfRollout(state, rollout).filter(({ deleting }) => !deleting);
+        const perSite = services.filter((one) => isPerSite(currentSpecOf(one)));
+        const [first] = services;
+        return first ? { rollout, services, perSite, release: releaseOf(state, first) } : [];
+      });
+  }
+
+  get hasPerSiteServices(): boolean {
+    return this.#subjects.some(({ perSite }) => perSite.length > 0);
+  }
+
+  /** `status` is null for a site that has never connected. */
+  at(path: string, status: SiteStatus | null): SiteRelease[] {
+    const depth = path.split('/').length;
+    const { counts, services = [] } = status?.overview ?? {};
+    const listed = new Set(services.flatMap(({ level, name }) => (level === depth ? name : [])));
+    const isTruncated = services.length < (counts?.services ?? 0);
+    const isRegion = depth === 1 && this.#context.local(SiteIndex).statusesOf(path).size > 1;
+    const mayLackWork = !isRegion && (depth === 1 || counts?.nodes !== 0);
+    return this.#subjects.flatMap((subject) => {
+      const { kind, name } = subject.rollout;
+      const instances = subject.services.flatMap((one) => this.#instanceAt(one, path) ?? []);
+      const isListed = subject.services.some(({ key }) => listed.has(key));
+      const obstacle =
+        isListed || !mayLackWork ? null : this.#findObstacle(subject, path, instances);
+      if (!isListed && obstacle === null) return [];
+      const { kept, wanted } = findWanted(subject, path, instances);
+      const running = releaseAtSite(path, subject.services, this.#context);
+      const isKnown = status?.contact === 'online' && (isListed || !isTruncated);
+      const found = isListed ? (kept ?? 'present') : obstacle ? 'blocked' : 'starting';
+      const state = isKnown ? found : 'unknown';
+      const reason = (state === 'blocked' && obstacle) || undefined;
+      return { kind, name, state, wanted, running, reason, lastBackupMs: this.#backup(name, path) };
+    });
+  }
+
+  /** Returns null if the site is not meant to run the subject. */
+  #findObstacle(
+    { perSite }: ReleasedSubject,
+    path: string,
+    instances: readonly InstanceRecord[],
+  ): Obstacle | null {
+    const context = this.#context;
+    const obstacles =
+      instances.length > 0
+        ? instances
+            .map((one) => findProblem(one, context))
+            .map((one) => (one?.kind === 'starting' ? '' : (one?.reason ?? '')))
+        : perSite.flatMap((one) => this.#explainMissing(one, path) ?? []);
+    return obstacles.find(Boolean) ?? obstacles[0] ?? null;
+  }
+
+  /** Why a per-site service has no instance at a site (sites/wanted-without-instance). */
+  #explainMissing(service: ServiceRecord, path: string): Obstacle | null {
+    const { observations, state } = this.#context;
+    const spec = currentSpecOf(service);
+    const [child, below] = splitSitePath(path);
+    const member = state.children.get(child);
+    const isInProject = isSiteInProject(spec, path);
+    if (isInProject === false || path === state.name) return null;
+    if (member && (!mayHaveWork(member) || member.record.isRevoked)) return null;
+    const summary = observations.children.get(child)?.summary;
+    // Only a site's own parent knows its nodes, and only once the site has reported them.
+    if (below !== '' || !summary)
+      return selectsAnyNode(spec) && (isInProject || below === '') ? '' : null;
+    const { demand } = this.#demands.of(spec, { service: service.key });
+    const dedication = dedicationOf(state, child);
+    const own = { name: child, kind: 'cluster', summary, dedication } as const;
+    const candidate = { ...AVAILABLE, ...own, protocol: demand.since };
+    if (!admits(dedication, demand.namespace) || !matchesPlacement(demand, candidate)) return null;
+    const refusal = explainPermanently(demand, candidate);
+    // A service asks for a device in order to run wherever there is one.
+    if (refusal) return refusal.kind === 'devices' && !isInProject ? null : refusal.detail;
+    if (member?.cordoned) return 'the site is cordoned';
+    return suitsAvailableNode(demand, candidate) ? '' : 'no suitable node is available';
+  }
+
+  /** The instance that is assigned to the site, or waits to be. */
+  #instanceAt({ key }: ServiceRecord, path: string): InstanceRecord | undefined {
+    const { state } = this.#context;
+    const isWanted = (one: InstanceRecord) =>
+      one.leaving === null &&
+      (one.child ?? one.place) !== undefined &&
+      !isAbsent(state.specOf(one)) &&
+      state.successorOf(one.id) === null;
+    const index = () =>
+      new Map(
+        state
+          .instancesOf(key)
+          .filter(isWanted)
+          .map((one) => [clusterOfInstance(state, one) || state.name, one]),
+      );
+    return this.#instances.getOrInsertComputed(key, index).get(path);
+  }
+
+  /** The oldest of the latest copies, null if one is missing, and undefined if none is needed. */
+  #backup(application: string, path: string): number | null | undefined {
+    const { state } = this.#context;
+    const [child] = splitSitePath(path);
+    const siteOf = (one: DataRecord) => regionOfSite(pathOfNode(one)) || one.child;
+    const index = () => {
+      const isOwn = (one: DataRecord) => state.children.get(one.child)?.record.kind === 'node';
+      const records =
+        child === state.name ? state.volumes.all().filter(isOwn) : state.volumes.allAt(child);
+      return Map.groupBy(records, (one) => (isOwn(one) ? state.name : siteOf(one)));
+    };
+    const needed = (this.#data.getOrInsertComputed(child, index).get(path) ?? []).filter((one) => {
+      this.#users ??= new DataUsers(state);
+      const isExempt = ['none', 'cache'].includes(one.backup?.exemption ?? '');
+      return !isExempt && one.binding === 'used' && this.#users.applicationOf(one) === application;
+    });
+    return needed.length > 0 ? (worstBackupOf(needed)?.copiedAtMs ?? null) : undefined;
+  }
+}
+
+/** A pin, or a rollback that a person has asked for, replaces the latest release at one site. */
+function findWanted(
+  { release, rollout }: ReleasedSubject,
+  path: string,
+  instances: readonly InstanceRecord[],
+): { readonly wanted: number; readonly kept?: 'pinned' | 'rolled-back' } {
+  const pin = rollout.pins
+    .filter(({ site }) => path === site || path.startsWith(`${site}/`))
+    .sort((a, b) => b.site.length - a.site.length)[0];
+  if (pin) return { wanted: pin.version, kept: 'pinned' };
+  const rollback = instances.find((one) => one.rollback?.isRequested)?.rollback;
+  return rollback ? { wanted: rollback.release, kept: 'rolled-back' } : { wanted: release };
+}
+
+function isPerSite(spec: ServiceSpec): boolean {
+  return spec.replicas === 'per-site' && !isAbsent(spec);
+}
+
+function selectsAnyNode({ placement, resources }: ServiceSpec): boolean {
+  const { architecture, area, cluster, labels, location, node } = placement;
+  const isFiltered = area ?? cluster ?? location ?? node ?? architecture[0];
+  return isFiltered === undefined && isEqual(labels, {}) && isEqual(resources.devices ?? {}, {});
+}
