@@ -109,11 +109,11 @@ test('a failing till has one alert, which outlasts the replacement of its box', 
 
 test('an outage is no longer listed once the site is back, although its alert waits', async () => {
   const fleet = await WaveFleet.start(['a'], {});
-  const heal = fleet.cutOff('a');
+  fleet.cutOff('a');
   await fleet.world.run(330_000);
   const haveEnded = () => alertsOf(fleet).map((one) => hasCauseEnded(one, fleet.context));
   expect(haveEnded()).toEqual([false]);
-  heal();
+  fleet.reconnect('a');
   await fleet.world.until(() => siteOf(fleet, 'a').state === 'online', 120_000, 'a is back');
   expect(haveEnded()).toEqual([true]);
 });

@@ -22,7 +22,7 @@ const PROBLEMS_SHOWN = 20;
 
 export async function readSites(client: ApiClient): Promise<readonly SiteView[]> {
   // The cast is safe, because the client has parsed the response with the kind's schema.
-  return (await unlessForbidden(client.resources(siteKind, true), [])) as readonly SiteView[];
+  return (await unlessForbidden(client.resources(siteKind), [])) as readonly SiteView[];
 }
 
 export function formatSites(sites: readonly SiteView[], context: TableContext): string {

@@ -29,7 +29,7 @@ export const siteKind: ResourceKind<SiteSpec, SiteView> = {
   deleteRequest: (name) => ({ type: 'deleteResource', kind: SITE_KIND, name }),
   views: siteViews,
   view: siteView,
-  briefView: (site) => ({ ...site, nodes: [], services: [], failedTasks: [] }),
+  briefView: (site) => ({ ...site, nodes: [], services: [], releases: [], failedTasks: [] }),
   visibleView: visibleSite,
   impact: (record, { state }) =>
     impactOfSource(state, { kind: SITE_KIND, name: record.name, record }),

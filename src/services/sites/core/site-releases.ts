@@ -30,7 +30,6 @@ import { currentSpecOf } from '../../applications/core/members.ts';
 import { findProblem } from '../../reconcile/core/service-health.ts';
 import { DemandCache } from '../../scheduling/core/demands.ts';
 import { isSiteInProject } from '../../values/core/child-specs.ts';
-import { clusterOfInstance } from '../../waves/core/orders.ts';
 import { type RolloutRecord, RolloutTable, servicesOfRollout } from '../../waves/core/records.ts';
 import type { SiteRelease } from './schema.ts';
 import { SiteIndex } from './site-index.ts';
@@ -54,7 +53,7 @@ export class SiteReleases {
   readonly #context: ViewContext;
   readonly #subjects: readonly ReleasedSubject[];
   readonly #demands: DemandCache;
-  readonly #instances = new Map<string, ReadonlyMap<string, InstanceRecord>>();
+  readonly #unplaced = new Map<string, ReadonlyMap<string | undefined, InstanceRecord>>();
   readonly #data = new Map<string, ReadonlyMap<string, readonly DataRecord[]>>();
   #users: DataUsers | undefined;
 
@@ -85,9 +84,10 @@ export class SiteReleases {
     const isTruncated = services.length < (counts?.services ?? 0);
     const isRegion = depth === 1 && this.#context.local(SiteIndex).statusesOf(path).size > 1;
     const mayLackWork = !isRegion && (depth === 1 || counts?.nodes !== 0);
+    const assigned = this.#assignedTo(path);
     return this.#subjects.flatMap((subject) => {
       const { kind, name } = subject.rollout;
-      const instances = subject.services.flatMap((one) => this.#instanceAt(one, path) ?? []);
+      const instances = subject.services.flatMap(({ key }) => assigned.get(key) ?? []);
       const isListed = subject.services.some(({ key }) => listed.has(key));
       const obstacle =
         isListed || !mayLackWork ? null : this.#findObstacle(subject, path, instances);
@@ -108,12 +108,9 @@ export class SiteReleases {
     path: string,
     instances: readonly InstanceRecord[],
   ): Obstacle | null {
-    const context = this.#context;
     const obstacles =
       instances.length > 0
-        ? instances
-            .map((one) => findProblem(one, context))
-            .map((one) => (one?.kind === 'starting' ? '' : (one?.reason ?? '')))
+        ? instances.map((one) => obstacleOf(one, this.#context))
         : perSite.flatMap((one) => this.#explainMissing(one, path) ?? []);
     return obstacles.find(Boolean) ?? obstacles[0] ?? null;
   }
@@ -140,25 +137,29 @@ export class SiteReleases {
     // A service asks for a device in order to run wherever there is one.
     if (refusal) return refusal.kind === 'devices' && !isInProject ? null : refusal.detail;
     if (member?.cordoned) return 'the site is cordoned';
-    return suitsAvailableNode(demand, candidate) ? '' : 'no suitable node is available';
+    return suitsAvailableNode(demand, candidate) ? this.#explainUnplaced(service, path) : 'no suitable node is available';
   }
 
-  /** The instance that is assigned to the site, or waits to be. */
-  #instanceAt({ key }: ServiceRecord, path: string): InstanceRecord | undefined {
+  /** The instances that are assigned to the site, by their service. */
+  #assignedTo(path: string): ReadonlyMap<string, readonly InstanceRecord[]> {
     const { state } = this.#context;
-    const isWanted = (one: InstanceRecord) =>
-      one.leaving === null &&
-      (one.child ?? one.place) !== undefined &&
-      !isAbsent(state.specOf(one)) &&
-      state.successorOf(one.id) === null;
-    const index = () =>
-      new Map(
-        state
-          .instancesOf(key)
-          .filter(isWanted)
-          .map((one) => [clusterOfInstance(state, one) || state.name, one]),
-      );
-    return this.#instances.getOrInsertComputed(key, index).get(path);
+    const isNode = (child: string) => state.children.get(child)?.record.kind === 'node';
+    const children =
+      path === state.name ? [...state.children.keys()].filter(isNode) : isNode(path) ? [] : [path];
+    const instances = children
+      .flatMap((child) => state.instancesOn(child))
+      .filter((one) => one.leaving === null && state.successorOf(one.id) === null)
+      .filter((one) => !isAbsent(state.specOf(one)));
+    return Map.groupBy(instances, ({ service }) => service);
+  }
+
+  #explainUnplaced({ key }: ServiceRecord, path: string): Obstacle {
+    const index = () => {
+      const unplaced = this.#context.state.instancesOf(key).filter(({ child }) => child === null);
+      return new Map(unplaced.map((one) => [one.place, one]));
+    };
+    const instance = this.#unplaced.getOrInsertComputed(key, index).get(path);
+    return instance ? obstacleOf(instance, this.#context) : '';
   }
 
   /** The oldest of the latest copies, null if one is missing, and undefined if none is needed. */
@@ -193,6 +194,11 @@ function findWanted(
   if (pin) return { wanted: pin.version, kept: 'pinned' };
   const rollback = instances.find((one) => one.rollback?.isRequested)?.rollback;
   return rollback ? { wanted: rollback.release, kept: 'rolled-back' } : { wanted: release };
+}
+
+function obstacleOf(instance: InstanceRecord, context: ViewContext): Obstacle {
+  const problem = findProblem(instance, context);
+  return problem && problem.kind !== 'starting' ? problem.reason : '';
 }
 
 function isPerSite(spec: ServiceSpec): boolean {
