@@ -7,7 +7,7 @@ import type { CellContext } from './output/columns.ts';
 import { formatSectionLines, section } from './output/fields.ts';
 import { printable } from './shell.ts';
 
-/** `problemOf` returns an empty string for a resource that needs nobody. */
+/** `problemOf` returns an empty string for a resource without a problem. */
 export async function readFailed<View extends { readonly name: string }>(
   client: ApiClient,
   { lineWidth }: Pick<CellContext, 'lineWidth'>,

@@ -66,7 +66,8 @@ function compareSite(world: ShopWorld, root: ViewContext, site: Site): string[] 
       return world.application.programsOf(site, member).map(() => `1 ${name}`);
     })
     .sort();
-  const isHealthy = health === 'healthy' || reason.includes('rolled back');
+  const isIdle = health === 'idle' && real.length === 0;
+  const isHealthy = health === 'healthy' || isIdle || reason.includes('rolled back');
   const hasAllNodes = counts.onlineNodes === site.members.length;
   if (state === 'online' && isHealthy && hasAllNodes && shown.join() === real.join()) return [];
   return [
