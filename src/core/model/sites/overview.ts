@@ -67,9 +67,6 @@ export const overviewSchema = z.strictObject({
 });
 export type SiteOverview = z.output<typeof overviewSchema>;
 
-/** Why a new site is skipped for a moment. It ends by itself, so it is not a problem. */
-export const AWAITS_CONVERSION = 'is waiting for the project to be converted for it';
-
 export const EMPTY_OVERVIEW: SiteOverview = {
   counts: { nodes: 0, onlineNodes: 0, services: 0, readyServices: 0 },
   nodes: [],

@@ -7,7 +7,7 @@
 
 import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
-import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { describeOffline } from '../../../core/orchestrator/children/offline.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';

@@ -1,5 +1,5 @@
 /** Sums up what is wanted at a site and what it has reported, in one word and one reason. */
-import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 
 type ServiceFacts = Pick<

@@ -10,7 +10,7 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
-import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import { isForProgram, keysInTemplates, type SecretUse } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {

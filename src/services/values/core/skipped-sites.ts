@@ -1,6 +1,6 @@
 /** Says which sites a service skips because they lack an input (values/skip-if-missing). */
 import { must } from '../../../core/base/assert.ts';
-import { AWAITS_CONVERSION } from '../../../core/model/sites/overview.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
