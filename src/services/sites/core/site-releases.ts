@@ -137,7 +137,9 @@ export class SiteReleases {
     // A service asks for a device in order to run wherever there is one.
     if (refusal) return refusal.kind === 'devices' && !isInProject ? null : refusal.detail;
     if (member?.cordoned) return 'the site is cordoned';
-    return suitsAvailableNode(demand, candidate) ? this.#explainUnplaced(service, path) : 'no suitable node is available';
+    return suitsAvailableNode(demand, candidate)
+      ? this.#explainUnplaced(service, path)
+      : 'no suitable node is available';
   }
 
   /** The instances that are assigned to the site, by their service. */
