@@ -362,7 +362,7 @@ test.each([1, 2, 3])('what a preview says is what then happens (seed %i)', async
     const predicted = effects.flatMap(({ action, service, site }) =>
       action === 'stay' ? [] : `${site} ${service} ${action}`,
     );
-    expect(predicted.sort(), `step ${step}`).toEqual(happened.sort());
+    expect(predicted.sort(), `step ${step}: ${predicted} / ${happened}`).toEqual(happened.sort());
     for (const { action } of effects) seen.add(action);
     const stopped = happened
       .filter((one) => one.endsWith('db stop'))

@@ -1,15 +1,18 @@
 /** What a change does to each service at each site, read from a copy to which it was applied. */
+
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { changedContents, isSameProcess } from '../../core/model/spec/spec-change.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { subjectOf } from '../../releases/core/history.ts';
 import { currentSpecOf, isColocated } from '../../services/applications/core/members.ts';
 import {
   changeAtChild,
   problemAtSite,
   specForChild,
 } from '../../services/values/core/child-specs.ts';
+import { RolloutTable } from '../../services/waves/core/records.ts';
 import {
   type FindPlaces,
   findPlacementTest,
@@ -46,8 +49,8 @@ export function findEffects(
   const isPlaced = present && findPlacementTest({}, present, spec, placesOf);
   const effects = instances.map((at): SiteEffect => {
     const { instance, isPinned, site } = at;
-    // A pinned site gets new values, but no other release.
-    const pinned = isPinned && copy.instances.get(instance.id);
+    // A pinned site gets new values and counts, but no other release.
+    const pinned = isPinned && isForEachPlace(spec) && copy.instances.get(instance.id);
     const own = pinned ? copy.specOf(pinned) : spec;
     const isStopped =
       !isWantedAt(pinned ? withOwnPatches(own) : wanted, site) || !(pinned || isPlaced?.(at));
@@ -60,11 +63,21 @@ export function findEffects(
     return [...effects, { service, action: surplus > 0 ? 'stop' : 'start', site: null }];
   }
   const running = new Set(instances.map(({ site }) => site));
+  const { pins = [] } = state.part(RolloutTable).bySubject.get(subjectOf(next)) ?? {};
+  const isPinnedWithout = (site: string) => {
+    const pin = pins.find((one) => one.site === (site || state.name));
+    const pinned = next.specs.get(pin?.members.find(({ key }) => key === service)?.generation ?? 0);
+    return pin && !(pinned && isWantedAt(withOwnPatches(pinned), site));
+  };
   const open = [...(placesOf?.(service, spec) ?? [])].flatMap(([place, need]) =>
     need === 'open' ? listSitesAt(state, place) : [],
   );
   const starts = [...new Set(open)].filter(
-    (site) => !running.has(site) && isWantedAt(wanted, site) && problemAtSite(spec, site) === null,
+    (site) =>
+      !running.has(site) &&
+      !isPinnedWithout(site) &&
+      isWantedAt(wanted, site) &&
+      problemAtSite(spec, site) === null,
   );
   return [
     ...effects,

@@ -87,12 +87,16 @@ export function findHarms(
 }
 
 /** The instances that the release can change, each with what is wanted there now. */
-function listAffected(state: OrchestratorState, { isSetting, site, subject }: NextRelease) {
+function listAffected(
+  state: OrchestratorState,
+  { isSetting, members, site, subject }: NextRelease,
+) {
   return servicesOf(state, subject).map((service) => {
+    const passesPins = isSetting || members.get(service.key)?.spec.replicas === 0;
     const current = withOwnPatches(currentSpecOf(service));
     const instances = listSiteInstances(state, service)
       .filter((at) =>
-        site === undefined ? isSetting || !at.isPinned : `${at.site}/`.startsWith(`${site}/`),
+        site === undefined ? passesPins || !at.isPinned : `${at.site}/`.startsWith(`${site}/`),
       )
       .map((at) => ({
         ...at,

@@ -6,7 +6,7 @@ import { formatAge } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
 import { formatSectionLines, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
-import { COLUMN_GAP, formatTable, widthsOf } from '../../../cli/output/table.ts';
+import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { siteKind } from '../core/kind.ts';
@@ -15,7 +15,6 @@ import { shownStateOf } from '../core/site-health.ts';
 
 type TableContext = Pick<CellContext, 'lineWidth' | 'nowMs' | 'paint'>;
 
-const TABLE_WIDTH = 80;
 /** In a larger fleet, the table lists the sites that need attention, and counts the others. */
 const SITES_SHOWN = 50;
 const PROBLEMS_SHOWN = 20;
@@ -43,7 +42,7 @@ function needsAttention({ health, releases }: SiteView): boolean {
   return health !== 'healthy' || releases.some(({ running, wanted }) => running !== wanted);
 }
 
-function formatRows(sites: readonly SiteView[], { nowMs, paint }: TableContext): string {
+function formatRows(sites: readonly SiteView[], { lineWidth, nowMs, paint }: TableContext): string {
   const hasSeveral =
     new Set(sites.flatMap(({ releases }) => releases.map(({ name }) => name))).size > 1;
   const rows = sites.flatMap((site) => {
@@ -58,26 +57,16 @@ function formatRows(sites: readonly SiteView[], { nowMs, paint }: TableContext):
       describeBackup(one, nowMs),
     ]);
   });
-  const grid = { head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP'], rows };
-  const [siteWidth = 0, wantedWidth = 0, ...others] = widthsOf(grid);
-  const left = others.reduce((sum, one) => sum - one - COLUMN_GAP, TABLE_WIDTH - COLUMN_GAP);
-  const siteMax = Math.min(siteWidth, Math.max(left >> 1, left - wantedWidth));
-  const fitted = rows.map(([site = '', wanted = '', ...rest]) => [
-    breakAfter(site, siteMax),
-    breakAfter(wanted, left - siteMax),
-    ...rest,
-  ]);
-  return formatTable({ head: grid.head, rows: fitted });
+  return formatTable(
+    { head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP'], rows },
+    lineWidth,
+  );
 }
 
 const NOTES: Partial<Record<SiteRelease['state'], string>> = {
   pinned: ' (pinned)',
   'rolled-back': ' (rolled back)',
 };
-
-function breakAfter(text: string, width: number): string {
-  return text.match(new RegExp(`.{1,${width}}`, 'g'))?.join('\n') ?? '';
-}
 
 /** A site that is offline may have switched since its last report. */
 function describeRunning({ running, state }: SiteRelease): string {
