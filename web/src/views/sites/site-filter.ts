@@ -14,7 +14,6 @@ export const SITE_STATES = {
   idle: { health: 'idle', label: 'idle' },
   healthy: { health: 'good', label: 'healthy' },
 } as const satisfies Record<string, HealthCondition>;
-export type ShownSiteState = keyof typeof SITE_STATES;
 
 const ORDER = Object.keys(SITE_STATES);
 
