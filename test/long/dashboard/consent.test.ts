@@ -18,7 +18,7 @@ import { manifestOf } from '../../rig/image-site.ts';
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 
-const BOUND_MS = 120_000;
+const BOUND_MS = 60_000;
 const SHOPS = ['graz', 'ulm'];
 const DATA = { name: 'data', path: 'data' };
 
@@ -56,7 +56,7 @@ type Client = (edit: Shop, accept?: string) => Promise<string[]>;
 
 function factsIn(refusal: string): string[] {
   expect(refusal).toContain('This change needs confirmation');
-  const facts = refusal.matchAll(/(?:stop|data|backup):\S+@\S+: (.*?\.)(?=; \w+:|$)/gm);
+  const facts = refusal.matchAll(/(?:stop|data|backup):\S+@\S+: (.*?\.)(?=; \w+:| \(commit |$)/gm);
   return [...facts].flatMap(([, fact]) => fact ?? []);
 }
 
@@ -84,14 +84,12 @@ const throughGit: Client = async (edit, accept) => {
   const text = JSON.stringify({ ...edit, spec: { ...edit.spec, accept: accept && [accept] } });
   const repository = must(repositories.get(name), 'a repository');
   const id = repository.commit('Edit the shop', { 'shop.yaml': text });
-  const before = await team.source(name);
   await team.sync(name, {});
-  // A failure keeps the last commit that was applied, so only its reason shows that it is new.
   const { commit, reason } = await fleet.until(
     'the source has tried the commit',
     async () => {
       const source = await team.source(name);
-      const hasFailed = source.state === 'failed' && source.reason !== before.reason;
+      const hasFailed = source.reason.endsWith(`(commit ${id.slice(0, 8)})`);
       return (hasFailed || source.commit?.id === id) && source;
     },
     BOUND_MS,
@@ -182,6 +180,7 @@ afterAll(async () => {
 });
 
 const both = (fields: object) => ({ db: fields, till: fields });
+const AT_ULM = both({ placement: { site: 'ulm' } });
 const RENAMED = { volumes: [{ ...DATA, name: 'pgdata' }] };
 
 describe('a harmful edit is refused with the same facts, and changes nothing', () => {
@@ -200,11 +199,7 @@ describe('a harmful edit is refused with the same facts, and changes nothing', (
       'shop.team would stop at graz, ulm. It would run 1 in total instead of per-site.',
     ],
     ['replicas: 0', shop({ till: { replicas: 0 } }), 'shop-till.team would stop at graz, ulm.'],
-    [
-      'a narrower placement',
-      shop(both({ placement: { site: 'ulm' } })),
-      'shop.team would stop at graz.',
-    ],
+    ['a narrower placement', shop(AT_ULM), 'shop.team would stop at graz.'],
     [
       'a new name',
       shop({}, {}, 'store'),
@@ -242,7 +237,7 @@ describe.each(CLIENTS)('%s', (name, client) => {
   });
 
   test('can accept a harm', async () => {
-    await release(client, shop({ till: { replicas: 0 } }), 2, 'stop:shop-till.team');
+    await release(client, shop(AT_ULM), 2, 'stop:shop.team@graz');
     await release(client, shop());
   });
 });
