@@ -16,6 +16,7 @@ import { RolloutTable } from '../../services/waves/core/records.ts';
 import {
   type FindPlaces,
   findPlacementTest,
+  isListedAt,
   isWantedAt,
   listSiteInstances,
   listSitesAt,
@@ -44,7 +45,7 @@ export function findEffects(
   const wanted = withOwnPatches(spec);
   const present = state.services.get(service);
   const instances = (present && !present.deleting ? listSiteInstances(state, present) : []).filter(
-    ({ instance, site }) => isWantedAt(withOwnPatches(state.specOf(instance)), site),
+    ({ instance, site }) => isListedAt(withOwnPatches(state.specOf(instance)), site),
   );
   const isPlaced = present && findPlacementTest({}, present, spec, placesOf);
   const effects = instances.map((at): SiteEffect => {
@@ -52,8 +53,9 @@ export function findEffects(
     // A pinned site gets new values and counts, but no other release.
     const pinned = isPinned && isForEachPlace(spec) && copy.instances.get(instance.id);
     const own = pinned ? copy.specOf(pinned) : spec;
-    const isStopped =
-      !isWantedAt(pinned ? withOwnPatches(own) : wanted, site) || !(pinned || isPlaced?.(at));
+    const isStopped = pinned
+      ? !isListedAt(withOwnPatches(own), site)
+      : !isWantedAt(wanted, site) || !isPlaced?.(at);
     const action = isStopped ? 'stop' : findUpdate(state.specOf(instance), own, site);
     return { service, action, site: site || state.name, instance: instance.id };
   });
@@ -67,7 +69,7 @@ export function findEffects(
   const isPinnedWithout = (site: string) => {
     const pin = pins.find((one) => one.site === (site || state.name));
     const pinned = next.specs.get(pin?.members.find(({ key }) => key === service)?.generation ?? 0);
-    return pin && !(pinned && isWantedAt(withOwnPatches(pinned), site));
+    return pin && !(pinned && isListedAt(withOwnPatches(pinned), site));
   };
   const open = [...(placesOf?.(service, spec) ?? [])].flatMap(([place, need]) =>
     need === 'open' ? listSitesAt(state, place) : [],

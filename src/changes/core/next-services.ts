@@ -198,10 +198,13 @@ export function listSiteInstances(
   });
 }
 
-/** Whether the spec has any instance at the site, apart from its `placement`. */
-export function isWantedAt({ patchAt, spec }: PatchedSpec, site: string): boolean {
-  const isIdle = spec.replicas === 0 && !spec.selfOrganising;
-  return !isIdle && !isAbsent(spec) && patchAt(site) !== EXCLUDED_PATCH;
+/** Whether the release has the service at the site, whatever its count and its `placement`. */
+export function isListedAt({ patchAt, spec }: PatchedSpec, site: string): boolean {
+  return !isAbsent(spec) && patchAt(site) !== EXCLUDED_PATCH;
+}
+
+export function isWantedAt(one: PatchedSpec, site: string): boolean {
+  return (one.spec.replicas !== 0 || !!one.spec.selfOrganising) && isListedAt(one, site);
 }
 
 /**
