@@ -138,6 +138,12 @@ describe('consent', async () => {
     ['a renamed volume', RENAMED, [`data:shop-db/data@${ALL}`]],
     ['a renamed member', shop({ db: null, pg: { volumes: [DATA] } }), [`data:shop-db/data@${ALL}`]],
     ['a renamed application', shop({}, {}, 'store'), [`data:shop-db/data@${ALL}`]],
+    [
+      'one that also gains a member',
+      shop({ cache: {} }, {}, 'store'),
+      [`data:shop-db/data@${ALL}`],
+    ],
+    ['another application with a database', shop({ till: null, blog: {} }, {}, 'news'), []],
     ['backup: none', shop({ db: { backup: 'none' } }), [`backup:shop-db/data@${ALL}`]],
     [
       'a cache',
@@ -214,6 +220,18 @@ test('consent also holds for what the log sees of a narrower placement', async (
   const both = shop({ db: { backup: 'none' } }, { placement: { labels: { floor: '0' } } });
   await changer.apply([both], { accepted: await changer.harms(both) });
   expect(changer.fleet.running()).toBe('graz:11 ulm:11');
+});
+
+test('a mistyped name in uses needs consent, unlike one that is only added', async () => {
+  const changer = await Changer.start(['ulm']);
+  const using = (...names: string[]) =>
+    shop({
+      db: { ports: [{ name: 'sql' }] },
+      till: { uses: names.map((service) => ({ service })) },
+    });
+  await changer.apply([using('db')], {}, 0);
+  expect(await changer.harms(using('bd'))).toEqual(['uses:shop-till@ulm']);
+  expect(await changer.harms(using('db', 'later'))).toEqual([]);
 });
 
 test('the label of a node cannot stop its services without consent', async () => {

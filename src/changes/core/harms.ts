@@ -3,7 +3,7 @@
  * data behind, or end its backups. Only the outcome counts, whichever request leads to it.
  */
 import { isEqual } from '../../core/base/equal.ts';
-import { namespaceOf, shortName } from '../../core/base/namespaces.ts';
+import { fullName, namespaceOf, shortName } from '../../core/base/namespaces.ts';
 import type { BackupOrder } from '../../core/model/messages/backup-orders.ts';
 import type { ApplyChange } from '../../core/model/requests.ts';
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
@@ -42,7 +42,7 @@ import {
 } from './next-services.ts';
 
 export interface Harm {
-  /** `stop:shop`, `data:shop/data`, `backup:shop/data`, or `unchecked:shop`. */
+  /** Such as `stop:shop` or `data:shop/data` (docs/how-to/preview.md). */
   readonly name: string;
   /** What would happen, as a sentence. For a stop, only its cause, if that is not obvious. */
   readonly text: string;
@@ -67,13 +67,16 @@ export function findHarms(
     change.parts.flatMap((one) => (one.type === 'adoptVolume' ? [[one.from, one.to]] : [])),
   );
   const isDeclared = change.parts.some(({ type }) => type.startsWith('apply'));
-  const findings = findNextReleases(state, change).flatMap((release) => {
+  const releases = findNextReleases(state, change);
+  const declared = new Set(releases.flatMap(({ members }) => [...members.keys()]));
+  const findings = releases.flatMap((release) => {
     const affected = listAffected(state, release);
     const { leaving, stops } = findStops(affected, release, change.inactive ?? [], placesOf);
     return [
       ...stops,
       ...findDataHarms(state, release, { affected, isDeclared, leaving, renames }),
       ...(placesOf ? findUnknownPlaces(state, release) : []),
+      ...findMistypedUses(state, release, declared),
       ...findEmptyStarts(state, release, renames),
     ];
   });
@@ -256,6 +259,34 @@ function isNarrower(old: Placement, { architecture, labels, near, policy, ...res
   );
 }
 
+/**
+ * A service that trades a used service for an unknown one would lose it without failing its
+ * rollout. Only the root can tell, because at a site the name may refer to a service further up.
+ */
+function findMistypedUses(
+  state: OrchestratorState,
+  { members }: NextRelease,
+  declared: ReadonlySet<string>,
+): Finding[] {
+  const isKnown = (key: string) => declared.has(key) || state.services.has(key);
+  return [...(state.upstream ? [] : members)].flatMap(([key, { spec }]) => {
+    const service = state.services.get(key);
+    const usesOf = ({ uses }: ServiceSpec) =>
+      uses.map((one) => fullName(one.service, namespaceOf(key)));
+    const [old, next] = [service ? usesOf(currentSpecOf(service)) : [], usesOf(spec)];
+    const unknown = next.find(
+      (one) => namespaceOf(one) === namespaceOf(key) && !isKnown(one) && !old.includes(one),
+    );
+    if (!service || !unknown || old.every((one) => next.includes(one) || !isKnown(one))) return [];
+    const text = `${key} would use the service ${unknown}, which does not exist.`;
+    return listSiteInstances(state, service).map(({ site }) => ({
+      name: `uses:${key}`,
+      text,
+      site,
+    }));
+  });
+}
+
 /** For a project whose conversion has failed, in the copy that has the new values. */
 export function describeUnconverted(copy: OrchestratorState, name: string): Harm[] {
   const running = copy.servicesOfApplication(name).flatMap((one) => listSiteInstances(copy, one));
@@ -288,7 +319,7 @@ function findEmptyStarts(
   const twin = findTwin(state, subject, [...members.keys()]);
   return [...members].flatMap(([key, { spec }], at) => {
     if (state.services.get(key)?.owner === 'parent') return [];
-    const cause = twin ? `${twin.name} has the same services as ${keyOfSubject(subject)}. ` : '';
+    const cause = twin ? `${twin.name} has services like those of ${keyOfSubject(subject)}. ` : '';
     return findDataBeside(state, { owner: key, spec }, twin?.users[at], renames)
       .map(({ record, text }) => ({
         name: `data:${record.name}`,
@@ -299,7 +330,7 @@ function findEmptyStarts(
   });
 }
 
-/** For a new application: another one with the same members, in the order of `keys`. */
+/** For a new application: another one with mostly the same members, in the order of `keys`. */
 function findTwin(state: OrchestratorState, subject: string, keys: readonly string[]) {
   const name = keyOfSubject(subject);
   if (!subject.startsWith('application/') || state.resource('Application', name)) return undefined;
@@ -308,13 +339,12 @@ function findTwin(state: OrchestratorState, subject: string, keys: readonly stri
   for (const { name: other } of state.resourcesOf('Application')) {
     if (namespaceOf(other) !== namespaceOf(name)) continue;
     const services = listCurrent(state, `application/${other}`);
-    const users = keys.flatMap((key) =>
-      services
-        .filter((one) => memberOf(other, one.name) === memberOf(name, key))
-        .map(({ name: owner, spec }) => ({ owner, spec })),
+    const byMember = new Map(
+      services.map(({ name: owner, spec }) => [memberOf(other, owner), { owner, spec }]),
     );
-    if (users.length === keys.length && users.length === services.length)
-      return { name: other, users };
+    const users = keys.map((key) => byMember.get(memberOf(name, key)));
+    const common = users.filter(Boolean).length;
+    if (2 * common > Math.max(keys.length, services.length)) return { name: other, users };
   }
   return undefined;
 }
