@@ -1,6 +1,6 @@
 /**
- * The same edits through the command line, the API, a Git source and the dashboard in Chromium, with
- * two real shops. Each test starts from the release `shop()`.
+ * The same edits through the command line, the API, a Git source and the dashboard in Chromium,
+ * with two real shops. Each test starts from the release `shop()`.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
