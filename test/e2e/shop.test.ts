@@ -165,13 +165,10 @@ test('only a selected site runs the project, with its values and secret', OPTION
 
 test('a forgotten --per-site and a misspelt variable are reported', OPTIONS, async () => {
   await write('plain/compose.yaml', `services: {till: {image: '${IMAGE}'}}`);
-  const hasData = async () =>
-    (await shops.fleet.api('root').volumes()).some(({ id, name }) => id && name === 'shop/pgdata');
-  await shops.fleet.until('the root knows the data', hasData, BOUND_MS);
   for (const command of ['plan', 'apply']) {
     const { exitCode, stderr, stdout } = await attempt(`${command} -f plain/compose.yaml -p shop`);
     expect(exitCode).not.toBe(0);
-    expect(stdout + stderr).toContain('would no longer have the volume shop/pgdata');
+    expect(stdout + stderr).toContain('shop would stop at ulm');
   }
   await write('typo.yaml', 'services: {till: {environment: {A: $VTA}}}');
   for (const command of ['plan', 'diff']) {

@@ -134,6 +134,11 @@ describe('consent', async () => {
     ['as many replicas as sites', shop({}, { replicas: 3 }), [`stop:shop@${ALL}`]],
     ['no replicas of a member', shop({ till: { replicas: 0 } }), [`stop:shop-till@${ALL}`]],
     ['no members', shop({ db: null, till: null }), [`stop:shop@${ALL}`]],
+    [
+      'other members, which run only once',
+      shop({ db: null, till: null, pos: { replicas: 1 } }),
+      [`stop:shop@${ALL}`],
+    ],
     ['a removed database', shop({ db: null }), [`data:shop-db/data@${ALL}`]],
     ['a renamed volume', RENAMED, [`data:shop-db/data@${ALL}`]],
     ['a renamed member', shop({ db: null, pg: { volumes: [DATA] } }), [`data:shop-db/data@${ALL}`]],

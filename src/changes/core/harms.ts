@@ -143,8 +143,10 @@ function findStops(
   const added = [...members].filter(([key]) =>
     affected.every(({ instances, service }) => service.key !== key || instances.length === 0),
   );
+  const wasEverywhere = affected.some(({ service }) => isForEachPlace(currentSpecOf(service)));
   const isReplaced = (site: string) =>
-    release.isSelected(site) && added.some(([, one]) => isWantedAt(one, site));
+    release.isSelected(site) &&
+    added.some(([, one]) => isWantedAt(one, site) && (isForEachPlace(one.spec) || !wasEverywhere));
   const leaving = new Set<string>();
   const stops = ended.flatMap(({ isRemoved, name: key, site, text }) => {
     const isWhole = !staying.has(site) && !(isRemoved && isReplaced(site));

@@ -203,7 +203,7 @@ describe('a harmful edit is refused with the same facts, and changes nothing', (
     [
       'a new name',
       shop({}, {}, 'store'),
-      'At graz, ulm: shop.team has the same services as store.team. The volume store-db.team/data would start empty; the data stays in shop-db.team/data.',
+      'At graz, ulm: shop.team has services like those of store.team. The volume store-db.team/data would start empty; the data stays in shop-db.team/data.',
     ],
     [
       'a removed volume together with another runtime',

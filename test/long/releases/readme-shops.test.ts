@@ -84,14 +84,10 @@ test.each([
   ['name: data,', 'name: date,', 'the data stays in db/data'],
   ['postgresql/data', 'postgresql', 'would no longer have the volume db/data'],
   ['replicas: per-site', '', 'db would stop at graz, ulm. It would run 1 in total'],
+  ['service: db', 'service: bd', 'the service bd, which does not exist'],
 ])('replacing "%s" with "%s" is refused without a confirmation', async (before, after, fact) => {
   const { exitCode, stderr } = await apply(manifest.replace(before, after));
   expect(stderr).toContain(fact);
   expect(exitCode).not.toBe(0);
   for (const shop of SHOPS) expect(await query(shop, 'select shop from sales')).toBe(`${shop}\n`);
-});
-
-test('a mistyped name in uses is reported', async () => {
-  const { stderr } = await apply(manifest.replace('service: db', 'service: bd'));
-  expect(stderr).toContain('till uses the service bd, which does not exist');
 });
