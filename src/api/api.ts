@@ -285,7 +285,10 @@ function addHooks(
     request.backend = new UserBackend(components, {
       principal: config.access === 'certificate' ? MEMBER : request.principal,
       sender: () => senderOf(context, request),
-      accepted: () => String(request.headers[ACCEPT_HEADER] ?? '').split(/\s*,\s*/),
+      accepted: () =>
+        String(request.headers[ACCEPT_HEADER] ?? '')
+          .split(',')
+          .map((one) => one.trim()),
       senderHeader: () => senderHeader(context, request),
       traceHeader: (child) => continueTraceAt(request.trace, child),
       actionsChanged: tellParent,
