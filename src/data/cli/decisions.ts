@@ -27,7 +27,7 @@ export function addDecisionCommands(group: Command, shell: Shell): void {
         // The new volume may not be listed yet. It comes from the same level as the old one.
         const level =
           from === fullNameIn(client, 'volume', old) ? '' : `.${scopeOfVolume(from).level}`;
-        const to = fullNameIn(client, 'volume', volume).replace(/(?<!\.\d+)\//, `${level}/`);
+        const to = fullNameIn(client, 'volume', volume).replace(/\/(?<!\.\d+\/)/, `${level}/`);
         await client.adoptVolume(to, { from, child: on });
         shell.stdout.write(
           `volume/${nameOf('volume', volume)} gets the data of ${nameOf('volume', old)}\n`,
