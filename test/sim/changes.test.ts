@@ -193,6 +193,19 @@ test('changes/checked-at-commit: consent does not cover a site that has joined s
   });
 });
 
+test.each([
+  [[], 0],
+  [['data:shop-db/data'], 2],
+])(
+  'new storage waits for a second decision, unless the manifest accepts %j',
+  async (retired, count) => {
+    const changer = await Changer.start(['graz', 'ulm']);
+    await changer.apply([RENAMED], { accepted: ['data:shop-db/data'], retired }, 0);
+    const records = changer.fleet.context.state.volumes.named('shop-db/data');
+    expect(records.filter((one) => one.isAbandoned || one.state === 'lost')).toHaveLength(count);
+  },
+);
+
 test('rollbacks, pins and unpins ask before they leave data behind', async () => {
   const changer = await Changer.start(['graz', 'ulm']);
   await changer.apply([shop({ till: { volumes: [{ name: 'logs', path: 'logs' }] } })], {}, 30);

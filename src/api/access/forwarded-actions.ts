@@ -5,9 +5,11 @@
  *  - audit/forwarded-actions: A request that may have changed a site leaves a record here too, even
  *    if the site's response is lost.
  */
+
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
+import { parentKey, splitServiceKey } from '../../core/base/parent-key.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { type RecordedAction, recordedActionSchema } from '../../core/model/views/audit.ts';
 import type { ChildCall } from '../../io/node-client.ts';
@@ -40,7 +42,7 @@ export function listForwardedActions(
     // The only reads with a record are those of a volume's files.
     return listed.slice(0, isRead ? 1 : undefined).map(({ action, details, subject }) => ({
       action,
-      subject,
+      subject: subjectAtParent(subject),
       details: { ...details, site: details.site ? `${child}/${details.site}` : child },
     }));
   if (isRead || (response?.statusCode ?? 0) >= 400) return [];
@@ -48,4 +50,11 @@ export function listForwardedActions(
   const request = `${method} ${path.split('?', 1)[0]}`;
   const details = { request, site: child, outcome: response ? 'accepted' : 'unknown' };
   return [{ action: 'forward', subject: `node/${child}`, details }];
+}
+
+/** A site calls this orchestrator's application `parent:shop`. */
+function subjectAtParent(subject: string): string {
+  const kind = subject.slice(0, subject.indexOf('/') + 1);
+  const { level, name } = splitServiceKey(subject.slice(kind.length));
+  return level === 0 ? subject : kind + (level === 1 ? name : parentKey(name, level - 1));
 }

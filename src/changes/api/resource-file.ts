@@ -104,7 +104,14 @@ export class ResourceFile {
       }
     };
     const accepted = this.#intents.flatMap(({ accept = [] }) => accept);
-    return { parts, renames, accepted, beforePart, ...(inactive.length > 0 && { inactive }) };
+    return {
+      parts,
+      renames,
+      accepted,
+      retired: accepted,
+      beforePart,
+      ...(inactive.length > 0 && { inactive }),
+    };
   }
 
   /** If one part is refused, so are all resources. A rename's error goes to its application. */

@@ -49,7 +49,7 @@ export function applyChange(
   change: ApplyChange,
   applyPart: (to: OrchestratorState, part: ClientRequest) => RequestResult,
 ): RequestResult {
-  const { accepted = [], basis, conversions = [], parts, triedAt } = change;
+  const { accepted = [], basis, followUps = [], parts, triedAt } = change;
   if (basis !== undefined && basis !== basisOf(state, parts))
     return refuseRequest('changed_since_preview', '');
   const harms = findHarms(state, change, null).filter(({ name, sites }) => {
@@ -63,6 +63,6 @@ export function applyChange(
     if (!tried.every(({ ok }) => ok)) return answerOf(tried);
   }
   const results = parts.map((part) => applyPart(state, part));
-  if (results.some(hasChanged)) for (const one of conversions) applyPart(state, one);
+  if (results.some(hasChanged)) for (const one of followUps) applyPart(state, one);
   return answerOf(results);
 }

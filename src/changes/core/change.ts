@@ -9,6 +9,8 @@ import type { ChangePreview } from './schema.ts';
 export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'parts'> {
   /** The harms that the sender has named. */
   readonly accepted: readonly string[];
+  /** The harms that the manifests name. New storage does not wait for the data among them. */
+  readonly retired?: readonly string[];
   /** The volumes that the manifests call renamed. Those that already are need no request. */
   readonly renames?: readonly { readonly from: string; readonly to: string }[];
   /** Undefined for an administrator. */

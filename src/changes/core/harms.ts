@@ -2,10 +2,12 @@
  * Finds what a change may do by mistake: stop an application at a site, leave its
  * data behind, or end its backups. Only the outcome counts, whichever request leads to it.
  */
+
 import { isEqual } from '../../core/base/equal.ts';
 import { fullName, namespaceOf, shortName } from '../../core/base/namespaces.ts';
 import type { BackupOrder } from '../../core/model/messages/backup-orders.ts';
 import type { ApplyChange } from '../../core/model/requests.ts';
+import { isBuiltImage } from '../../core/model/spec/container.ts';
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { readPatch, withPatch } from '../../core/model/spec/site-table-schema.ts';
@@ -220,7 +222,7 @@ function findDataHarms(
         spec: isKnown ? specAt(before, site) : before.spec,
       };
       if (next && hasSameMounts(old, specAt(next, site))) return [];
-      const records = state.volumes.recordsAt(child).filter(isKept);
+      const records = state.volumes.allAt(child);
       const users = nextBySite.getOrInsertComputed(site, usersAt);
       return explainLostData(old, users, records, renames).map(({ record, text }) => ({
         name: `data:${record.name}`,
@@ -318,7 +320,7 @@ function findEmptyStarts(
   { isSelected, members, subject }: NextRelease,
   renames: Renames,
 ): Finding[] {
-  const twin = findTwin(state, subject, [...members.keys()]);
+  const twin = findTwin(state, subject, members);
   return [...members].flatMap(([key, { spec }], at) => {
     if (state.services.get(key)?.owner === 'parent') return [];
     const cause = twin ? `${twin.name} has services like those of ${keyOfSubject(subject)}. ` : '';
@@ -332,8 +334,8 @@ function findEmptyStarts(
   });
 }
 
-/** For a new application: another one with mostly the same members, in the order of `keys`. */
-function findTwin(state: OrchestratorState, subject: string, keys: readonly string[]) {
+/** For a new application: another one with mostly the same programs, in the order of `members`. */
+function findTwin(state: OrchestratorState, subject: string, members: NextRelease['members']) {
   const name = keyOfSubject(subject);
   if (!subject.startsWith('application/') || state.resource('Application', name)) return undefined;
   const memberOf = (application: string, key: string) =>
@@ -344,9 +346,18 @@ function findTwin(state: OrchestratorState, subject: string, keys: readonly stri
     const byMember = new Map(
       services.map(({ name: owner, spec }) => [memberOf(other, owner), { owner, spec }]),
     );
-    const users = keys.map((key) => byMember.get(memberOf(name, key)));
+    const users = [...members].map(([key, { spec }]) => {
+      const user = byMember.get(memberOf(name, key));
+      return user && repositoryOf(user.spec) === repositoryOf(spec) ? user : undefined;
+    });
     const common = users.filter(Boolean).length;
-    if (2 * common > Math.max(keys.length, services.length)) return { name: other, users };
+    if (2 * common > Math.max(members.size, services.length)) return { name: other, users };
   }
   return undefined;
+}
+
+/** The image's name without its registry and tag. The name of a built image says nothing. */
+function repositoryOf(spec: ServiceSpec): string | undefined {
+  if (spec.runtime !== 'container' || isBuiltImage(spec.image)) return spec.runtime;
+  return spec.image.split('@')[0]?.split('/').at(-1)?.split(':')[0];
 }

@@ -23,7 +23,8 @@ const RECORDS = [
   { name: 'shop/wal' },
   { name: 'db/host-folders', folders: ['/srv/pg'] },
   { name: 'db/image-volumes', paths: ['/cache'] },
-] as unknown as DataRecord[];
+  { name: 'shop/old', isAbandoned: true },
+].map((one) => ({ id: '1', binding: 'used', ...one })) as unknown as DataRecord[];
 
 const DB = ['data:/pg/data', 'wal:/wal'];
 
@@ -45,6 +46,7 @@ test.each([
 test.each([
   [['pgdata:/pg/data', 'wal:/wal'], 'shop/pgdata would start empty; the data stays in shop/data'],
   [['data:/pg', 'wal:/wal'], 'db would no longer have the volume shop/data at /pg/data'],
+  [['old:/pg/data', 'wal:/wal'], 'db would no longer have the volume shop/data at /pg/data'],
   [['wal:/wal'], 'db would no longer have the volume shop/data at /pg/data'],
   [['data:/wal', 'wal:/pg/data'], 'shop/data at /pg/data. db would no longer have the volume'],
   [['data/main:/pg/data', 'wal:/wal'], 'no longer have the volume shop/data at /pg/data'],

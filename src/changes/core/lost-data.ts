@@ -106,7 +106,7 @@ export function explainLostData(
   const own = next.filter(({ owner }) => owner === old.owner);
   const successors = own.length > 0 ? own : next;
   const before = listMounts(old);
-  return records.flatMap((record) => {
+  return records.filter(isKept).flatMap((record) => {
     const isInImage = record.name === `${old.owner}/${IMAGE_VOLUMES}`;
     const roots = isInImage
       ? (record.paths ?? []).filter((path) => !resolvePath(before, path))

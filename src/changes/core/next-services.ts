@@ -82,7 +82,7 @@ export function findNextReleases(state: OrchestratorState, change: ApplyChange):
     const isSelected = (site: string) => conditions?.valuesAt(site) !== null;
     releases.set(scope.subject, { ...scope, members, isSelected });
   }
-  for (const one of change.conversions ?? []) {
+  for (const one of change.followUps ?? []) {
     const release = one.type === 'storeSitePatches' && releases.get(`application/${one.name}`);
     if (!release) continue;
     const members = [...release.members].map(([key, { patchAt, spec }]) => {

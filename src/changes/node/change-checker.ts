@@ -25,6 +25,7 @@ import { describeHarm, isAccepted, refuseHarms } from '../core/consent.ts';
 import { findEffects, type SiteEffect } from '../core/effects.ts';
 import { describeUnconverted, findHarms, type Harm } from '../core/harms.ts';
 import { isKept } from '../core/lost-data.ts';
+import { listSitesAt } from '../core/next-services.ts';
 
 type ChangeCheckerComponents = Omit<RequestCheckerComponents, 'children'>;
 
@@ -82,7 +83,9 @@ export class ChangeChecker {
     // The log cannot see placements, so it may find other harms in place of an accepted stop.
     const logged = harms.length > 0 ? findHarms(state, trial.change, null) : [];
     const accepted = logged.map(({ name, sites }) => ({ name, sites }));
-    return propose({ ...trial.change, ...(accepted.length > 0 && { accepted }) });
+    const retired = harms.filter((one) => isAccepted(one, query.retired ?? []));
+    const followUps = [...(trial.change.followUps ?? []), ...listRetirements(state, retired)];
+    return propose({ ...trial.change, followUps, ...(accepted.length > 0 && { accepted }) });
   }
 
   #findHarms({ change, core, unchecked }: Trial) {
@@ -142,7 +145,7 @@ export class ChangeChecker {
     return {
       core,
       unchecked,
-      change: { type: 'applyChange', parts, conversions, inactive, basis, triedAt },
+      change: { type: 'applyChange', parts, followUps: conversions, inactive, basis, triedAt },
       results: tried.map(({ result }) => result),
       services: tried.map(({ services }) => services),
     };
@@ -164,6 +167,19 @@ function countWork({ change, core: { state }, services }: Trial): number {
   );
   const sites = Math.max(state.children.size, state.countResources('Site'));
   return updates.slice(1).reduce((sum, count) => sum + count * sites, 0);
+}
+
+function listRetirements(state: OrchestratorState, harms: readonly Harm[]): ClientRequest[] {
+  return harms.flatMap(({ name: harm, sites }) => {
+    const volume = harm.startsWith('data:') ? harm.slice('data:'.length) : '/';
+    const [owner = '', name = ''] = volume.split('/');
+    const isCovered = (child: string) =>
+      listSitesAt(state, child).some((site) => sites.includes(site || state.name));
+    const children = new Set(state.volumes.named(volume).map(({ child }) => child));
+    return [...children]
+      .filter(isCovered)
+      .map((child) => ({ type: 'acceptVolumeLoss', owner, name, child }) as const);
+  });
 }
 
 function listAdoptions({ volumes }: OrchestratorState, { renames = [] }: ChangeQuery) {

@@ -142,7 +142,11 @@ export class ApiClient {
     resources: readonly Resource[],
     { basis, dryRun }: ApplyOptions,
   ): Promise<ApplyResponse> {
-    const query = dryRun ? '?dryRun=true' : basis ? `?basis=${encodeURIComponent(basis)}` : '';
+    const query = dryRun
+      ? '?dryRun=true'
+      : basis !== undefined
+        ? `?basis=${encodeURIComponent(basis)}`
+        : '';
     const path = `/v1/apply${query}`;
     const body = { resources: resources.map(encodeResource) };
     // The orchestrator may have to wait for a registry.

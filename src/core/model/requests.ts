@@ -38,8 +38,8 @@ export interface ApplyChange {
   readonly type: 'applyChange';
   /** Applied in this order, all or none. */
   readonly parts: readonly ClientRequest[];
-  /** The conversions of per-site projects that the parts make necessary. Each may be outdated. */
-  readonly conversions?: readonly ClientRequest[] | undefined;
+  /** Conversions of per-site projects, and the retirement of data. Each may be refused. */
+  readonly followUps?: readonly ClientRequest[] | undefined;
   /** The services that a Compose file still has, in a profile that is not active. */
   readonly inactive?: readonly string[] | undefined;
   /** The sites of each harm that the sender has accepted, by the name of the harm. */

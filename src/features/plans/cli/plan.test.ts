@@ -30,7 +30,7 @@ test('a renamed volume fails the plan, unless it is confirmed', async () => {
   expect([code, stderr]).toEqual([1, '']);
   expect(JSON.parse(stdout).failures).toEqual([
     {
-      name: 'data:shop/data@ulm',
+      name: 'shop',
       outcome: 'refused',
       reason: expect.stringContaining('stays in shop/data'),
     },

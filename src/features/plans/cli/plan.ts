@@ -74,7 +74,10 @@ export function register(program: Command, shell: Shell): void {
     });
     for (const { field, message } of flags.yes ? [] : preview.harms)
       plan.failures.push({
-        name: field,
+        name: field
+          .slice(field.indexOf(':') + 1)
+          .split(/[/@]/, 1)
+          .join(),
         outcome: 'refused',
         reason: `${message} To continue, add --yes.`,
       });
