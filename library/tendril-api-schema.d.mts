@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// e2235c87913cd88085fa0b747d8cc4ee9e2047255f5c76e8bca87027de5d16bb
+// b5a894f6786bdbaf41246060db9b57844aa591bffd400304737eb69d85a56946
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -1181,7 +1181,7 @@ export interface paths {
   "/v1/apply": {
     /**
      * Creates or updates multiple resources
-     * @description If any resource is invalid, none are applied. The details name the field, for example `resources[2].spec.replicas`. The body may also be one manifest or a deployment file of edgeIO or c12s, in JSON or in YAML. With dryRun=true nothing is applied. The response then contains each resource before and after the change.
+     * @description If any resource is invalid or refused, none are applied. The details name the field, for example `resources[2].spec.replicas`. The body may also be one manifest or a deployment file of edgeIO or c12s, in JSON or in YAML. With dryRun=true nothing is applied. The response then contains each resource before and after the change, and the preview. A change that would stop a site, leave data behind or end backups is refused until the header Tendril-Accept names each field of that refusal, separated by commas.
      */
     post: operations["apply"];
   };
@@ -4065,6 +4065,7 @@ export interface components {
       stoppedSites?: string[];
       stop?: string;
       silence?: string;
+      awaits?: string;
       isCanaryReady: boolean;
       isDeleted?: boolean;
       hasGivenUp?: boolean;
@@ -4438,7 +4439,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_5b3baa4d"];
+      error?: components["schemas"]["Shared_c2216e68"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4501,7 +4502,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_5b3baa4d"];
+      error: components["schemas"]["Shared_c2216e68"];
     };
     CaResponse: {
       caPem: string;
@@ -4790,7 +4791,7 @@ export interface components {
       downloadRate?: number;
       monthlyBudget?: number;
     };
-    Shared_a590eeeb: {
+    Shared_40526d0b: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4800,7 +4801,7 @@ export interface components {
       updatedAtMs: number;
       spec: components["schemas"]["Shared_f29dd439"];
       state: "online" | "offline" | "never-connected";
-      health: "healthy" | "updating" | "degraded" | "failed" | "unknown";
+      health: "healthy" | "updating" | "degraded" | "failed" | "idle" | "unknown";
       reason: string;
       lastContactMs: number | null;
       offlineSinceMs: number | null;
@@ -4830,6 +4831,16 @@ export interface components {
           untilMs?: number;
           reason: string;
         };
+      }[];
+      /** @default [] */
+      releases: {
+        kind: "Application" | "Service";
+        name: string;
+        state: "present" | "pinned" | "rolled-back" | "starting" | "blocked" | "unknown";
+        wanted: number;
+        running: number | null;
+        reason?: string;
+        lastBackupMs?: number | null;
       }[];
       pins?: {
         kind: string;
@@ -7055,7 +7066,7 @@ export interface components {
         }[];
       }[];
     };
-    Shared_f4abec2d: {
+    Shared_0426cc77: {
       name: string;
       labels: {
         [key: string]: string;
@@ -7082,6 +7093,7 @@ export interface components {
           count: number;
           reasons: string[];
         };
+        hasStartingSites?: true;
         isRemoved?: true;
       }[];
       siteLabels?: {
@@ -9164,20 +9176,20 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_08f5b506: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_80c1f36d: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_e99e7325: {
+    Shared_93d9b53e: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
-      error?: components["schemas"]["Shared_08f5b506"];
+      error?: components["schemas"]["Shared_80c1f36d"];
     };
-    Shared_9cacd510: {
+    Shared_a09106fd: {
       kind: "Application" | "Service";
       name: string;
       version: number;
@@ -9193,7 +9205,7 @@ export interface components {
         untilMs?: number;
         sites: {
           name: string;
-          state: "queued" | "staging" | "staged" | "updating" | "active" | "failed" | "offline" | "skipped" | "pinned";
+          state: "queued" | "staging" | "staged" | "updating" | "active" | "failed" | "offline" | "skipped" | "pinned" | "rolled-back";
           version: number | null;
           commit?: string;
           reason: string;
@@ -9433,8 +9445,8 @@ export interface components {
         };
       }[];
     };
-    Shared_5b3baa4d: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_c2216e68: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -10554,7 +10566,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_a590eeeb"][];
+            items: components["schemas"]["Shared_40526d0b"][];
             next?: string;
           };
         };
@@ -10577,7 +10589,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_a590eeeb"];
+          "application/json": components["schemas"]["Shared_40526d0b"];
         };
       };
       default: {
@@ -12074,7 +12086,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_f4abec2d"][];
+            items: components["schemas"]["Shared_0426cc77"][];
             next?: string;
           };
         };
@@ -12097,7 +12109,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f4abec2d"];
+          "application/json": components["schemas"]["Shared_0426cc77"];
         };
       };
       default: {
@@ -12211,6 +12223,11 @@ export interface operations {
               author: string;
               subject: string;
             };
+            accept?: string[];
+            renamedVolumes?: {
+              [key: string]: string;
+            };
+            inactive?: string[];
           };
         };
       };
@@ -13042,6 +13059,7 @@ export interface operations {
     parameters: {
       query?: {
         dryRun?: "true" | "false";
+        basis?: string;
       };
       path?: never;
     };
@@ -17191,6 +17209,7 @@ export interface operations {
     parameters: {
       query?: {
         dryRun?: "true" | "false";
+        basis?: string;
       };
       path?: never;
     };
@@ -17256,6 +17275,7 @@ export interface operations {
     parameters: {
       query?: {
         dryRun?: "true" | "false";
+        basis?: string;
       };
       path?: never;
     };
@@ -18077,7 +18097,7 @@ export interface operations {
                   needsPrevious?: true;
                   outcomes?: {
                     site: "" | string;
-                    state: "queued" | "staging" | "staged" | "updating" | "active" | "failed" | "offline" | "skipped" | "pinned";
+                    state: "queued" | "staging" | "staged" | "updating" | "active" | "failed" | "offline" | "skipped" | "pinned" | "rolled-back";
                     reason: string;
                   }[];
                   preemption?: {
@@ -18697,7 +18717,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_e99e7325"];
+          "application/json": components["schemas"]["Shared_93d9b53e"];
         };
       };
       default: {
@@ -18746,7 +18766,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_e99e7325"];
+          "application/json": components["schemas"]["Shared_93d9b53e"];
         };
       };
       default: {
@@ -18776,7 +18796,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_e99e7325"];
+          "application/json": components["schemas"]["Shared_93d9b53e"];
         };
       };
       default: {
@@ -18875,7 +18895,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_9cacd510"][];
+            items: components["schemas"]["Shared_a09106fd"][];
           };
         };
       };
@@ -18899,7 +18919,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9cacd510"];
+          "application/json": components["schemas"]["Shared_a09106fd"];
         };
       };
       default: {
@@ -19164,6 +19184,7 @@ export interface operations {
     parameters: {
       query?: {
         dryRun?: "true" | "false";
+        basis?: string;
       };
       path?: never;
     };
@@ -19179,6 +19200,18 @@ export interface operations {
         content: {
           "application/json": {
             items: components["schemas"]["ApplyResult"][];
+            preview?: {
+              effects: {
+                service: string;
+                action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
+                sites: string[];
+              }[];
+              harms: {
+                field: string;
+                message: string;
+              }[];
+              basis: string;
+            };
           };
         };
       };

@@ -22,6 +22,7 @@ import {
   type Reference,
   resourceKind,
 } from '../kinds.ts';
+import { resolveVolume } from '../names/resolve-names.ts';
 import { fullNameIn } from '../namespaces.ts';
 import {
   addExamples,
@@ -31,7 +32,6 @@ import {
   timeoutOption,
   type WaitFlags,
 } from '../options.ts';
-import { resolveVolume } from '../resolve-names.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {

@@ -15,11 +15,11 @@ import {
   type Reference,
   resourceKind,
 } from '../kinds.ts';
+import { withInstance } from '../names/with-instance.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples } from '../options.ts';
 import type { CellContext } from '../output/columns.ts';
 import type { Shell } from '../shell.ts';
-import { withInstance } from '../with-instance.ts';
 import { cellContext } from './get.ts';
 
 export function register(program: Command, shell: Shell): void {

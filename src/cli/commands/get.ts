@@ -20,6 +20,8 @@ import {
   pluralOf,
   resourceKind,
 } from '../kinds.ts';
+import { resolveName } from '../names/resolve-names.ts';
+import { withInstance } from '../names/with-instance.ts';
 import { namesOfKind } from '../namespaces.ts';
 import {
   addExamples,
@@ -35,10 +37,8 @@ import { painter } from '../output/painter.ts';
 import { formatRows, formatTable, widthsOf } from '../output/table.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
 import { checkReadable } from '../readable-namespaces.ts';
-import { resolveName } from '../resolve-names.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { loadViewSource, type ViewEntry, type ViewSource } from '../view-source.ts';
-import { withInstance } from '../with-instance.ts';
 
 export interface GetFlags {
   readonly output: OutputFormat;

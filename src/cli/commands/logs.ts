@@ -23,10 +23,10 @@ import {
 import { findPreviousOf } from '../logs/previous-instances.ts';
 import { followService, showService } from '../logs/service-logs.ts';
 import { fateOf } from '../missing.ts';
+import { withInstance } from '../names/with-instance.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import type { Shell } from '../shell.ts';
-import { withInstance } from '../with-instance.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;

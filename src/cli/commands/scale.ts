@@ -5,8 +5,8 @@ import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
 import { HintedError } from '../hinted-error.ts';
 import { checkPrefix, expandMember } from '../kinds.ts';
+import { resolveName } from '../names/resolve-names.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
-import { resolveName } from '../resolve-names.ts';
 import type { Shell } from '../shell.ts';
 
 interface ScaleFlags extends WaitFlags {

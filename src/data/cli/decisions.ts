@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { withClient } from '../../cli/connect.ts';
 import { nameOf } from '../../cli/kinds.ts';
 import { canAsk, confirmFacts } from '../../cli/manifest/questions.ts';
+import { resolveName } from '../../cli/names/resolve-names.ts';
 import { fullNameIn } from '../../cli/namespaces.ts';
 import { addExamples } from '../../cli/options.ts';
-import { resolveName } from '../../cli/resolve-names.ts';
 import type { Shell } from '../../cli/shell.ts';
 import { scopeOfVolume } from '../../core/access/scopes.ts';
 

@@ -165,7 +165,7 @@ test('a shared volume is deleted only when no service needs it', () => {
     error: { what: expect.stringContaining('is used by cron-2') },
   });
   settle(settle(site, deletion('cron')), begin, service('next'));
-  expect(site.view('next-3')?.reason).toContain('tendril delete volume shop/media');
+  expect(site.view('next-3')?.reason).toContain('is deleting the volume shop/media');
   settle(site, { type: 'deleteVolume', ...volume });
   expect(site.view('next-3')).toMatchObject({ state: 'RUNNING' });
 });

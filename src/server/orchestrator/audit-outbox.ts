@@ -5,6 +5,7 @@
  *  - audit/stored-before-action: Such a record is on the disk before `record` resolves, and stays
  *    there until it is committed.
  */
+
 import { randomBytes } from 'node:crypto';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,6 +15,7 @@ import { SerialQueue } from '../../async/serial-queue.ts';
 import { minBy } from '../../core/base/collections/min-by.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
+import { tolerant } from '../../core/model/compatibility.ts';
 import {
   type PendingAction,
   pendingActionSchema,
@@ -58,7 +60,7 @@ export class AuditOutbox {
 
   async start(): Promise<void> {
     const text = await readFile(this.#path, 'utf8').catch(() => '');
-    const stored = z.array(pendingActionSchema).safeParse(parseJson(text)).data;
+    const stored = z.array(tolerant(pendingActionSchema)).safeParse(parseJson(text)).data;
     this.#pending = stored ?? [];
     if (stored) this.#saved = stored;
     await this.#save();

@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { withTransport } from '../../../cli/connect.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
+import { withInstance } from '../../../cli/names/with-instance.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { reportError } from '../../../cli/report-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { withInstance } from '../../../cli/with-instance.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { terminalTypeSchema } from '../core/schema.ts';
 import { writeBytes } from '../formats/debug-frames.ts';

@@ -11,8 +11,8 @@ import {
   pluralOf,
   type Reference,
 } from '../../../cli/kinds.ts';
+import { resolveName } from '../../../cli/names/resolve-names.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
-import { resolveName } from '../../../cli/resolve-names.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { FULL_NAME_PATTERN } from '../../../core/base/namespaces.ts';
 import { nearest } from '../../../core/base/nearest.ts';

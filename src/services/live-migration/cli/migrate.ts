@@ -4,10 +4,10 @@ import { InvalidArgumentError } from 'commander';
 import { ApiClient } from '../../../cli/api/api-client.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
+import { withInstance } from '../../../cli/names/with-instance.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { withInstance } from '../../../cli/with-instance.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 import { migrateData } from '../../volume-moves/cli/migrate-data.ts';
 

@@ -1,11 +1,11 @@
 /** Feeds the names that commands print back in, in the tree root > eu > munich. */
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type ApiRig, connectCluster, connection, startApi } from '../api/testing/api-rig.ts';
-import { fullId, fullName } from '../core/base/namespaces.ts';
-import { parentKey } from '../core/base/parent-key.ts';
-import { CliRig } from './testing/cli-rig.ts';
-import { childView, instanceView, NOW_MS, serviceView } from './testing/views.ts';
+import { type ApiRig, connectCluster, connection, startApi } from '../../api/testing/api-rig.ts';
+import { fullId, fullName } from '../../core/base/namespaces.ts';
+import { parentKey } from '../../core/base/parent-key.ts';
+import { CliRig } from '../testing/cli-rig.ts';
+import { childView, instanceView, NOW_MS, serviceView } from '../testing/views.ts';
 
 describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
   const [service, id] = [fullName('shop-db', namespace), fullId('shop-db-1', namespace)];

@@ -1,17 +1,17 @@
 /** Resolves the names that commands print to what one orchestrator calls the same thing. */
 
-import { listNames } from '../core/base/list-names.ts';
-import { fullId } from '../core/base/namespaces.ts';
-import { splitServiceKey } from '../core/base/parent-key.ts';
-import { CodedError } from '../core/model/errors.ts';
-import { ApiClient } from './api/api-client.ts';
-import { inCluster } from './api/in-cluster.ts';
-import type { ApiTransport } from './api/transport.ts';
-import { unlessForbidden } from './api/unless-forbidden.ts';
-import type { ClusterPath } from './context/cluster-path.ts';
-import { isKindWord, type KindName, resourceKind } from './kinds.ts';
-import { fullNameIn, nearestLevel } from './namespaces.ts';
-import { locateInstance } from './texts/services.ts';
+import { listNames } from '../../core/base/list-names.ts';
+import { fullId } from '../../core/base/namespaces.ts';
+import { splitServiceKey } from '../../core/base/parent-key.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { ApiClient } from '../api/api-client.ts';
+import { inCluster } from '../api/in-cluster.ts';
+import type { ApiTransport } from '../api/transport.ts';
+import { unlessForbidden } from '../api/unless-forbidden.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
+import { isKindWord, type KindName, resourceKind } from '../kinds.ts';
+import { fullNameIn, nearestLevel } from '../namespaces.ts';
+import { locateInstance } from '../texts/services.ts';
 
 /**
  * Returns the name under which the orchestrator lists a resource or a volume. At a site, a name

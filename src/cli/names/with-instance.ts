@@ -1,6 +1,6 @@
 /** Runs a command for an instance, at the orchestrator that knows the instance by that name. */
-import { CodedError } from '../core/model/errors.ts';
-import type { ApiTransport } from './api/transport.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { ApiTransport } from '../api/transport.ts';
 
 const INSTANCE = /^(?:inst(?:ances?)?\/)?((?:[a-z0-9-]+\/)*)([a-z0-9_-]+-\d+(?:\.\d+)*)$/;
 
