@@ -30,6 +30,7 @@ import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import { validate } from '../core/model/validation.ts';
 import type { PendingAction } from '../core/model/views/audit.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/views/replicas.ts';
+import type { RequestResult } from '../core/orchestrator/state/changes.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
@@ -181,7 +182,13 @@ export async function submit(
   request: FastifyRequest,
   write: ClientRequest,
 ): Promise<RequestOutcome> {
-  const outcome = await request.backend.submit(write, idempotencyKey(request));
+  return showOutcome(request, await request.backend.submit(write, idempotencyKey(request)));
+}
+
+/** Throws a refusal. A change of several parts answers with its first part, or its first refusal. */
+export function showOutcome(request: FastifyRequest, answer: RequestResult): RequestOutcome {
+  const parts = (answer.ok && answer.value.results) || [];
+  const outcome = parts.find(({ ok }) => !ok) ?? parts[0] ?? answer;
   const { serviceNames } = request.backend;
   if (!outcome.ok)
     throw refusalError({ ...outcome.error, what: serviceNames.showText(outcome.error.what) });

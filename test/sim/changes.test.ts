@@ -47,7 +47,7 @@ class Changer {
     const findConversions = async (state: Parameters<typeof reconvertShop>[0]) =>
       new Map(
         [reconvertShop(state)].flatMap((one) =>
-          one ? [['shop', this.canConvert ? one : null]] : [],
+          one ? [['shop', this.canConvert ? { request: one } : null]] : [],
         ),
       );
     const components = { clock, driver: must(driver, 'a driver'), hooks: [{ findConversions }] };
@@ -269,6 +269,14 @@ test('a new service asks before it starts empty beside the data of a deleted one
   expect(await changer.harms(shop({ db: null, pg: { volumes: [DATA] } }))).toEqual([
     'data:shop-db/data@ulm',
   ]);
+  expect(await changer.harms(shop())).toEqual([]);
+});
+
+test('a deleted per-site application asks before it returns at one site only', async () => {
+  const changer = await Changer.start(['graz', 'ulm']);
+  changer.reportData();
+  await changer.fleet.send({ type: 'deleteApplication', name: 'shop' });
+  expect(await changer.harms(shop({}, { replicas: 1 }))).toEqual(['stop:shop-db@graz+ulm']);
   expect(await changer.harms(shop())).toEqual([]);
 });
 

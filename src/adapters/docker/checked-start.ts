@@ -8,14 +8,10 @@
 
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
+import { isReserved, KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ContainerSpec } from '../shared/containers/container-settings.ts';
-import {
-  describeReplacement,
-  isReserved,
-  KERNEL_FOLDERS,
-  mayCoverReserved,
-} from '../shared/containers/kernel-mounts.ts';
+import { describeReplacement, mayCoverReserved } from '../shared/containers/kernel-mounts.ts';
 import type { EngineApi, StartOutcome } from './engine/engine-api.ts';
 import { found, parseReply } from './engine/engine-http.ts';
 import { MountResolver, type PlannedMount } from './mount-resolver.ts';

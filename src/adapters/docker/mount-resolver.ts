@@ -8,10 +8,10 @@
 import { readlink } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import { CGROUP_FOLDER, isInReservedTree } from '../../core/model/spec/kernel-paths.ts';
 import { partsOf } from '../../core/model/spec/paths.ts';
 import { systemCode } from '../../io/system-code.ts';
 import { lookUpOnHost } from '../shared/containers/container-mounts.ts';
-import { CGROUP_FOLDER, isInReservedTree } from '../shared/containers/kernel-mounts.ts';
 
 /** Bounds the time and the memory that loops of links and very deep paths can take. */
 const MOST_STEPS = 100_000;

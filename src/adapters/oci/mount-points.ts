@@ -7,12 +7,8 @@
 
 import { closeSync } from 'node:fs';
 import { CodedError } from '../../core/model/errors.ts';
-import {
-  describeReplacement,
-  isReserved,
-  KERNEL_FOLDERS,
-  mayCoverReserved,
-} from '../shared/containers/kernel-mounts.ts';
+import { isReserved, KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
+import { describeReplacement, mayCoverReserved } from '../shared/containers/kernel-mounts.ts';
 import { ContainerRoot } from './container-root.ts';
 
 export interface BundleMount {

@@ -1,6 +1,7 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
 import * as z from 'zod/mini';
+import { readIntent } from '../../changes/core/intent.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
@@ -11,7 +12,7 @@ import { namespaceNameSchema } from '../../core/model/names.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { scopeOfResource } from '../access/needs.ts';
-import { type Api, type RouteContext, submit } from '../context.ts';
+import { type Api, idempotencyKey, type RouteContext, showOutcome, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
 import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
 import { nameParamsSchema, outcomeSchema, page, readParamsSchema } from '../schemas.ts';
@@ -123,7 +124,11 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         );
       const { spec } = await request.backend.expand(resolved.value);
       const declaration = request.backend.seal(kind, { ...metadata, spec });
-      return submit(request, kind.applyRequest(declaration));
+      const change = { ...readIntent([resolved.value]), parts: [kind.applyRequest(declaration)] };
+      return showOutcome(
+        request,
+        await request.backend.submitChange(change, idempotencyKey(request)),
+      );
     },
   );
 

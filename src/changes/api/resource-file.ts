@@ -5,7 +5,7 @@ import type { ApplyResult } from '../../api/schemas.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
-import { fullName, namespaceOf, shortName } from '../../core/base/namespaces.ts';
+import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { withRelativeNames } from '../../core/kinds/references.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
@@ -13,7 +13,7 @@ import type { ClientRequest } from '../../core/model/requests.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { SiteEffect } from '../core/effects.ts';
-import type { Intent } from '../core/intent.ts';
+import { readIntent } from '../core/intent.ts';
 import { type ChangePreview, SERVICE_ACTIONS, type ServiceAction } from '../core/schema.ts';
 
 /** Resources that one request applies. Only topologies share one. */
@@ -29,18 +29,17 @@ export class ResourceFile {
   readonly #backend: UserBackend;
   readonly #groups: readonly Group[];
   readonly #declarations: ReadonlyMap<Resource, Declaration>;
-  readonly #intents: readonly (Intent & { readonly application: string })[];
+  readonly #intent: ReturnType<typeof readIntent>;
   readonly #notes = new Map<Resource, Notes>();
+  /** About the projects that a Site or a ValueSet changes. They go to the first of these. */
+  readonly #projectWarnings = new Set<string>();
 
   /** `written` has the manifests before features completed them. */
   constructor(backend: UserBackend, groups: readonly Group[], written: readonly Resource[]) {
     this.#backend = backend;
     this.#groups = groups;
     this.#declarations = new Map(groups.flat().map((one) => [one, declarationOf(backend, one)]));
-    this.#intents = written.flatMap(({ kind, metadata, spec }) =>
-      // The cast is safe, because the spec was parsed with the schema of its kind.
-      kind === 'Application' ? { ...(spec as Intent), application: metadata.name } : [],
-    );
+    this.#intent = readIntent(written);
   }
 
   async apply(basis?: string, idempotencyKey?: string): Promise<{ items: ApplyResult[] }> {
@@ -84,15 +83,6 @@ export class ResourceFile {
     const parts = this.#groups.map((group) =>
       requestOf(group, (one) => must(this.#declarations.get(one), 'a declaration')),
     );
-    const renames = this.#intents.flatMap(({ application, renamedVolumes = {} }) =>
-      Object.entries(renamedVolumes).map(([from, to]) => ({
-        from: volumeIn(application, from),
-        to: volumeIn(application, to),
-      })),
-    );
-    const inactive = this.#intents.flatMap(({ application, inactive = [] }) =>
-      inactive.map((name) => fullName(name, namespaceOf(application))),
-    );
     const beforePart = (at: number, context: ViewContext) => {
       for (const resource of this.#groups[at] ?? []) {
         const [kind, own] = [kindOf(resource), must(this.#declarations.get(resource), 'a spec')];
@@ -103,14 +93,14 @@ export class ResourceFile {
         });
       }
     };
-    const accepted = this.#intents.flatMap(({ accept = [] }) => accept);
     return {
+      ...this.#intent,
       parts,
-      renames,
-      accepted,
-      retired: accepted,
       beforePart,
-      ...(inactive.length > 0 && { inactive }),
+      warn: (application: string, warning: string) => {
+        if (this.#backend.may('services.read', scopeOfName(application)))
+          this.#projectWarnings.add(`in ${application}, ${warning}`);
+      },
     };
   }
 
@@ -121,6 +111,7 @@ export class ResourceFile {
   ): ApplyResult[] {
     const isRefused = results.some(({ ok }) => !ok);
     const ofRename = results.slice(this.#groups.length).find(({ ok }) => !ok);
+    const setting = this.#groups.flat().find(({ kind }) => kind === 'Site' || kind === 'ValueSet');
     return this.#groups.flatMap((group, at) => {
       const own = must(results[at], 'a result');
       const result = (own.ok && group[0]?.kind === 'Application' && ofRename) || own;
@@ -129,6 +120,7 @@ export class ResourceFile {
         if (isRefused) return result.ok ? { kind, name, effect: 'refused' } : item;
         const resource = must(group[index], 'a resource');
         const warnings = [resource.warning, this.#notes.get(resource)?.warning];
+        if (resource === setting) warnings.push(...this.#projectWarnings);
         const warning = warnings.filter(Boolean).join('; ') || undefined;
         const application = result.ok ? result.value.application : undefined;
         return { ...item, application, warning, ...describe(resource, at) };
@@ -166,12 +158,6 @@ export class ResourceFile {
     const members = kind.compareMembers?.(before?.spec, shown);
     return { effect, before, after, members, application: undefined };
   }
-}
-
-/** `data` is a volume of the application itself, and `shop-db/data` one of a member. */
-function volumeIn(application: string, written: string): string {
-  const [name, owner = shortName(application)] = written.split('/').reverse();
-  return `${fullName(owner, namespaceOf(application))}/${name}`;
 }
 
 function groupEffects(effects: readonly SiteEffect[]): ChangePreview['effects'] {

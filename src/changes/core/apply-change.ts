@@ -39,8 +39,24 @@ export function answerOf(results: readonly RequestResult[]): RequestResult {
   return ok({ effect: isChanged ? 'changed' : 'unchanged', name: '', results });
 }
 
-function hasChanged(result: RequestResult): boolean {
+export function hasChanged(result: RequestResult): boolean {
   return result.ok && result.value.effect !== 'unchanged';
+}
+
+/** A conflict may end with a later part, as for a config that fits only its changed service. */
+export function deservesRetry(result: RequestResult, at: number, all: readonly unknown[]): boolean {
+  return !result.ok && result.error.code === 'conflict' && at < all.length - 1;
+}
+
+function applyParts(
+  parts: readonly ClientRequest[],
+  applyPart: (part: ClientRequest) => RequestResult,
+): RequestResult[] {
+  return parts
+    .map((part) => applyPart(part))
+    .map((result, at) =>
+      deservesRetry(result, at, parts) ? applyPart(must(parts[at], 'a part')) : result,
+    );
 }
 
 /** `applyPart` applies one request like a log entry of its own. */
@@ -59,10 +75,10 @@ export function applyChange(
   if (harms.length > 0) return refused(refuseHarms(harms));
   if (parts.length > 1 && triedAt !== state.changeCount) {
     const copy = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(state)), state.hash);
-    const tried = parts.map((part) => applyPart(copy, part));
+    const tried = applyParts(parts, (part) => applyPart(copy, part));
     if (!tried.every(({ ok }) => ok)) return answerOf(tried);
   }
-  const results = parts.map((part) => applyPart(state, part));
+  const results = applyParts(parts, (part) => applyPart(state, part));
   if (results.some(hasChanged)) for (const one of followUps) applyPart(state, one);
   return answerOf(results);
 }

@@ -17,6 +17,8 @@ export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'p
   readonly rights?: SenderRights | undefined;
   /** Shows the orchestrator as each part finds it. */
   readonly beforePart?: (at: number, context: ViewContext) => void;
+  /** Receives what is suspicious about a project with the new labels and values. */
+  readonly warn?: (application: string, warning: string) => void;
 }
 
 export interface PreviewedChange extends Omit<ChangePreview, 'effects'> {

@@ -60,7 +60,8 @@ export function findEffects(
     return { service, action, site: site || state.name, instance: instance.id };
   });
   if (!isForEachPlace(spec)) {
-    const surplus = new Set(instances.map(({ instance }) => instance)).size - next.replicas;
+    const slots = new Set(instances.map(({ instance: { id, replaces } }) => replaces ?? id));
+    const surplus = slots.size - next.replicas;
     if (surplus === 0 || !isWantedAt(wanted, '')) return effects;
     return [...effects, { service, action: surplus > 0 ? 'stop' : 'start', site: null }];
   }

@@ -14,7 +14,11 @@ import { readPatch, withPatch } from '../../core/model/spec/site-table-schema.ts
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { type DataUser, foldersWrittenBy } from '../../data/core/application-data.ts';
+import {
+  type DataUser,
+  foldersWrittenBy,
+  listDataMounts,
+} from '../../data/core/application-data.ts';
 import { backupOrderAt } from '../../data/core/backup-orders.ts';
 import { findExemption, readBackupOrder } from '../../data/core/backup-settings.ts';
 import { ownerOfService } from '../../data/core/volumes.ts';
@@ -80,6 +84,7 @@ export function findHarms(
       ...(placesOf ? findUnknownPlaces(state, release) : []),
       ...findMistypedUses(state, release, declared),
       ...findEmptyStarts(state, release, renames),
+      ...findForgottenSites(state, release),
     ];
   });
   return [...Map.groupBy(findings, ({ name }) => name)]
@@ -331,6 +336,22 @@ function findEmptyStarts(
         site: pathOfChild(state, record.child),
       }))
       .filter(({ site }) => isSelected(site));
+  });
+}
+
+/** A deleted service that returns with fewer replicas than there are sites with its data. */
+function findForgottenSites(state: OrchestratorState, { members }: NextRelease): Finding[] {
+  return [...members].flatMap(([owner, { spec }]) => {
+    const { replicas } = spec;
+    if (typeof replicas !== 'number' || state.services.get(owner)?.deleting === false) return [];
+    return listDataMounts(owner, spec).flatMap(({ name }) => {
+      const children = state.volumes.named(name).flatMap((one) => (isKept(one) ? one.child : []));
+      const sites = new Set(children.flatMap((child) => listSitesAt(state, child)));
+      const text = `It would run ${replicas} in total, although each of these sites has ${name}.`;
+      return sites.size > Math.max(1, replicas)
+        ? [...sites].map((site) => ({ name: `stop:${owner}`, text, site }))
+        : [];
+    });
   });
 }
 

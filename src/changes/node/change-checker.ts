@@ -19,7 +19,7 @@ import {
   type RequestCheckerComponents,
 } from '../../drivers/orchestrator/request-checker.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
-import { answerOf, basisOf, NOT_TRIED } from '../core/apply-change.ts';
+import { answerOf, basisOf, deservesRetry, hasChanged, NOT_TRIED } from '../core/apply-change.ts';
 import type { ChangeQuery, PreviewedChange } from '../core/change.ts';
 import { describeHarm, isAccepted, refuseHarms } from '../core/consent.ts';
 import { findEffects, type SiteEffect } from '../core/effects.ts';
@@ -108,9 +108,7 @@ export class ChangeChecker {
     const children = () => [...core.state.children.keys()].map((name) => childView(name, views()));
     const checker = new RequestChecker({ ...this.#components, driver: { core }, children }, null);
     const tryPart = async (part: ClientRequest) => {
-      const services = new Set(
-        partsOf(part).flatMap((one) => (one.type === 'applyService' ? one.name : [])),
-      );
+      const services = new Set<string>();
       const refusal = checker.precheck(part);
       const prepared = refusal && !refusal.ok ? refusal : await checker.prepare(part, isDryRun);
       if (!prepared.ok) return { request: part, services, result: prepared };
@@ -119,22 +117,25 @@ export class ChangeChecker {
       const command = { type: 'request', request, rights: query.rights } as const;
       const { answer, changedServices } = apply(core.state, { command, atMs: clock.nowMs() });
       await nextTurn(); // a large change must not delay heartbeats
-      return {
-        request,
-        services: services.union(changedServices),
-        result: must(answer, 'an answer'),
-      };
+      const result = must(answer, 'an answer');
+      // What an unchanged part would seem to do is the rest of an earlier change.
+      for (const one of hasChanged(result) ? partsOf(part) : [])
+        if (one.type === 'applyService') services.add(one.name);
+      return { request, services: services.union(changedServices), result };
     };
     const tried = [];
     for (const [at, part] of requests.entries()) {
       query.beforePart?.(at, views());
       tried.push(await tryPart(part));
     }
+    for (const [at, { result }] of tried.entries())
+      if (deservesRetry(result, at, tried)) tried[at] = await tryPart(must(requests[at], 'a part'));
     const conversions: ClientRequest[] = [];
     const unchecked: Harm[] = [];
     for (const feature of isIndirect && tried.every(({ result }) => result.ok) ? hooks : [])
-      for (const [name, request] of (await feature.findConversions?.(core.state)) ?? []) {
-        const conversion = request && (await tryPart(request));
+      for (const [name, due] of (await feature.findConversions?.(core.state)) ?? []) {
+        const conversion = due && (await tryPart(due.request));
+        if (due?.warning) query.warn?.(name, due.warning);
         if (conversion?.result.ok) conversions.push(conversion.request);
         else unchecked.push(...describeUnconverted(core.state, name));
         for (const one of tried.filter(({ request }) => isSetting(request)))
@@ -197,9 +198,5 @@ function isSetting(part: ClientRequest): part is ClientRequest & { kind: string;
 /** Whether the part can change what runs through labels or values, which only a copy shows. */
 function reachesInstances(state: OrchestratorState, part: ClientRequest): boolean {
   if (part.type === 'labelNode') return state.countOn(part.node) > 0;
-  if (!isSetting(part)) return false;
-  const isProject = (key: string) => state.services.get(key)?.declared?.sitePatches !== undefined;
-  return part.kind === 'Site'
-    ? state.instancesOn(part.name.split('/', 1).join()).some(({ service }) => isProject(service))
-    : state.services.keys().some(isProject);
+  return isSetting(part) && state.services.values().some((one) => one.declared?.sitePatches);
 }

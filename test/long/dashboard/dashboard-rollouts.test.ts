@@ -70,7 +70,8 @@ test('--wait ends at a pause, and follows --now to the end', async () => {
   const log = await runAtRoot(fleet, 'apply -f shop.yaml --wait', 7);
   expect(log).toContain('rollout resume application/shop');
   await act('Resume');
-  expect(await runAtRoot(fleet, 'apply -f shop.yaml --now --wait')).toContain('is now urgent');
+  const urgent = await runAtRoot(fleet, 'apply -f shop.yaml --now --wait', 7);
+  expect(urgent).toMatch(/is now urgent.*bonn: pinned to version 1/s);
   await untilTile('Wave shops', /ulm.*active/);
 });
 

@@ -7,6 +7,7 @@ import { forManifests } from '../compatibility.ts';
 import { tmpfsOptionsSchema } from './engine-options.ts';
 import { memorySchema } from './fields.ts';
 import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
+import { isInReservedTree, isReserved, KERNEL_FOLDERS } from './kernel-paths.ts';
 import { describePathProblem, findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
 
 export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
@@ -126,21 +127,34 @@ interface MountedFields {
   readonly secrets: FolderList;
   /** The input files of a task. Services have none. */
   readonly inputs?: PathList;
+  readonly mounts?: readonly { readonly source: string; readonly target: string }[];
 }
 
 /**
  * Validates the paths of volumes, artifacts and other files as mount points
  * (paths/no-engine-syntax). Specs of other runtimes are skipped, because only containers mount
- * these paths.
+ * these paths. The node refuses the other mounts over the kernel's paths, which depend on its files.
  */
 export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
   if (spec.runtime !== 'container') return [];
   const check = (written: string | undefined, ...path: (string | number)[]) => {
     if (written === undefined || findPathProblem(written, 'file') !== null) return [];
-    const message = describePathProblem(toAbsolutePath(written), 'mountPoint');
+    const target = toAbsolutePath(written);
+    const message =
+      describePathProblem(target, 'mountPoint') ??
+      (isReserved(target)
+        ? `it would replace the container's ${target}; choose another path`
+        : null);
     return message === null ? [] : [{ code: 'custom' as const, input: spec, path, message }];
   };
+  const coversKernel = (source: string, target: string) =>
+    KERNEL_FOLDERS.includes(target) && source !== '/dev' && !isInReservedTree(source);
   return [
+    ...(spec.mounts ?? []).flatMap(({ source, target }, at) =>
+      coversKernel(toAbsolutePath(source), toAbsolutePath(target))
+        ? check(target, 'mounts', at, 'target')
+        : [],
+    ),
     ...(['volumes', 'artifacts', 'files', 'inputs'] as const).flatMap((field) =>
       (spec[field] ?? []).flatMap(({ path }, at) => check(path, field, at, 'path')),
     ),

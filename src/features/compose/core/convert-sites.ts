@@ -362,10 +362,11 @@ export function* convertStaleSites(
   state: OrchestratorState,
   name: string,
   cipher: SecretCipher,
-): ConversionSteps<StoreSitePatches | null> {
+): ConversionSteps<{ request: StoreSitePatches; warning: string | undefined } | null> {
   const stale = findStaleSites(state, name);
   const known = stale.map(({ entry }) => conversionOf(state, name, entry).patches);
   const conversions: ReleaseConversion[] = [];
+  let warning: string | undefined;
   for (const [at, { conditions, entry, paths }] of stale.entries()) {
     if (jsonSizeOf(conversions) > applicationLimits.projectPatchesLength) break;
     const { createdAtMs, project, version } = entry;
@@ -376,7 +377,9 @@ export function* convertStaleSites(
     converter.continueFrom(base, known[at] ?? {}, new Set(paths));
     for (const path of paths) yield* converter.convertSite(path);
     conversions.push({ version, createdAtMs, ...converter.stored });
+    warning ??= warnOfUnset(converter.results);
   }
   const [current, ...earlier] = conversions;
-  return current ? { type: 'storeSitePatches', name, ...current, earlier } : null;
+  if (!current) return null;
+  return { request: { type: 'storeSitePatches', name, ...current, earlier }, warning };
 }

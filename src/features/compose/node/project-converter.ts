@@ -12,7 +12,7 @@ import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
-import type { RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
+import type { Conversion, RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { findEntriesInUse } from '../../../services/applications/core/earlier-conversions.ts';
@@ -82,29 +82,29 @@ export class ProjectConverter {
     return result.value;
   }
 
-  /** Returns the request that updates the application's stale sites, or null if it has none. */
+  /** Returns null if the application has no stale sites. */
   async convertStale(
     state: OrchestratorState,
     application: string,
     signal?: AbortSignal,
-  ): Promise<ClientRequest | null> {
+  ): Promise<Conversion | null> {
     if (findStaleSites(state, application).length === 0) return null;
     const { convertStaleSites } = await import('../core/convert-sites.ts');
     return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
   }
 
   /** Implements `RequestHooks.findConversions`. */
-  async convertAll(state: OrchestratorState): Promise<Map<string, ClientRequest | null>> {
-    const requests = new Map<string, ClientRequest | null>();
+  async convertAll(state: OrchestratorState): Promise<Map<string, Conversion | null>> {
+    const all = new Map<string, Conversion | null>();
     for (const { name } of listProjects(state))
       try {
-        const request = this.#backOffs.has(name) ? null : await this.convertStale(state, name);
-        if (request || this.#backOffs.has(name)) requests.set(name, request);
+        const one = this.#backOffs.has(name) ? null : await this.convertStale(state, name);
+        if (one || this.#backOffs.has(name)) all.set(name, one);
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
-        requests.set(name, null);
+        all.set(name, null);
       }
-    return requests;
+    return all;
   }
 
   async catchUp(): Promise<void> {
@@ -181,8 +181,8 @@ export class ProjectConverter {
 
   async #convert(application: string): Promise<void> {
     const { driver } = this.#components;
-    const request = await this.convertStale(driver.core.state, application);
-    const prepared = request && (await this.#components.prepare(request));
+    const due = await this.convertStale(driver.core.state, application);
+    const prepared = due && (await this.#components.prepare(due.request));
     const outcome = prepared?.ok ? await driver.submit(prepared.value) : prepared;
     // After a conflict, the entry that has changed the application causes another check.
     if (outcome && !outcome.ok && outcome.error.code !== 'conflict')

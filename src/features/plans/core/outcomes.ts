@@ -1,4 +1,5 @@
 /** Watches a rehearsal, and says what has happened at each site. */
+
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { levelOf, splitLevel } from '../../../core/base/ids.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
@@ -16,6 +17,7 @@ import { findHold } from '../../../services/maintenance/core/holds.ts';
 import { ownScheduleOf } from '../../../services/maintenance/core/schedules.ts';
 import { findOpenPeriod } from '../../../services/maintenance/core/windows.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import { SiteReleases } from '../../../services/sites/core/site-releases.ts';
 import { pathOfChild } from '../../../services/values/core/child-specs.ts';
 import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { planLimits } from './limits.ts';
@@ -40,6 +42,7 @@ export class SiteOutcomes {
   /** The instances that had no place before, for which the plan is not to blame. */
   readonly #waiting: ReadonlySet<InstanceRecord>;
   readonly #offline: readonly string[];
+  readonly #blockedBefore: ReadonlyMap<string, Obstacle>;
   readonly #unplaced = new Map<InstanceRecord, Obstacle>();
   readonly #skipped = new Map<string, Obstacle>();
   #changeCount = 0;
@@ -54,6 +57,24 @@ export class SiteOutcomes {
     this.#offline = [...local(SiteIndex).statuses()].flatMap(([path, { contact }]) =>
       contact === 'online' ? [] : path,
     );
+    this.#blockedBefore = this.#findBlocked([...state.services.values()]);
+  }
+
+  /** The sites that a per-site service selects, but that cannot take an instance of it. */
+  #findBlocked(services: readonly ServiceRecord[]): Map<string, Obstacle> {
+    const { context, core } = this.#rehearsal;
+    const releases = new SiteReleases(core.viewContext(context.nowMs));
+    const blocked = new Map<string, Obstacle>();
+    for (const [path, status] of context.local(SiteIndex).statuses()) {
+      const present = new Set(context.state.instancesOn(path).map(({ service }) => service));
+      const absent = services.filter(({ key }) => !present.has(key));
+      for (const { name, reason } of absent.length > 0 ? releases.at(path, status) : []) {
+        const service = absent.find(({ application, key }) => (application ?? key) === name);
+        if (service && reason)
+          blocked.set(`${path} ${name}`, { path, service, kind: 'placement', reason });
+      }
+    }
+    return blocked;
   }
 
   /** The services of this orchestrator that are new, or have a new version. */
@@ -132,7 +153,11 @@ export class SiteOutcomes {
     const unplaced = [...this.#unplaced].flatMap(([{ generation, id }, obstacle]) =>
       context.state.instances.has(id) || generation !== obstacle.service.generation ? obstacle : [],
     );
-    for (const { kind, path, reason, service } of [...unplaced, ...this.#skipped.values()]) {
+    const blocked = [...this.#findBlocked(this.changedServices)].flatMap(([key, obstacle]) =>
+      this.#blockedBefore.has(key) ? [] : obstacle,
+    );
+    const obstacles = [...unplaced, ...blocked, ...this.#skipped.values()];
+    for (const { kind, path, reason, service } of obstacles) {
       const site = outcomeAt(sites, path);
       if (site.unknown && kind !== 'value') continue;
       const level = scopeOfName(service.key).level + depthOf(path);

@@ -62,8 +62,8 @@ async function convertProjects(
   const requests: ClientRequest[] = [];
   for (const { name } of state.resourcesOf(APPLICATION_KIND)) {
     if (findStaleSites(state, name).length === 0) continue;
-    const request = await run.waitFor((signal) => converter.convertStale(state, name, signal));
-    if (request) requests.push(request);
+    const due = await run.waitFor((signal) => converter.convertStale(state, name, signal));
+    if (due) requests.push(due.request);
   }
   return requests;
 }

@@ -72,5 +72,5 @@ export function expandShop(
 
 /** The request that the leader would propose now, or null. */
 export function reconvertShop(state: OrchestratorState): ClientRequest | null {
-  return finish(convertStaleSites(state, 'shop', cipher)).value;
+  return finish(convertStaleSites(state, 'shop', cipher)).value?.request ?? null;
 }
