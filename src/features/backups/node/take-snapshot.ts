@@ -106,13 +106,16 @@ function takeInTwoPasses(
         backupSettingsOf(spec).some(({ freeze }) => freeze === false);
       const writers = agent.holds.instancesUnder(hold);
       const frozen = writers.filter((one) => !isExempt(one));
-      const pids = await findMainPids(agent, frozen);
-      const all = [...pids, ...(await findTaskPids(agent, agent.holds.workloadsUnder(hold)))];
-      await whileFrozen({ clock, limitMs }, all, (signal) =>
-        writer.runPass(writers.some(isExempt), signal),
-      );
-      // A start that was already under way ignores the hold.
-      if (!isEqual(pids, await findMainPids(agent, frozen)))
+      const runLastPass = async () => {
+        const pids = await findMainPids(agent, frozen);
+        const all = [...pids, ...(await findTaskPids(agent, agent.holds.workloadsUnder(hold)))];
+        await whileFrozen({ clock, limitMs }, all, (signal) =>
+          writer.runPass(writers.some(isExempt), signal),
+        );
+        return isEqual(pids, await findMainPids(agent, frozen));
+      };
+      // A start that was already under way ignores the hold, and was not frozen the first time.
+      if (!(await runLastPass()) && !(await runLastPass()))
         throw new CodedError('conflict', 'an instance restarted during the snapshot; try again');
     });
     return writer.commit();
