@@ -90,4 +90,6 @@ test('PUT reads the intent of an application', async () => {
     details: [{ message: expect.stringContaining('a name from a refusal') }],
   });
   expect(await put(0, { accept: ['stop:cafe'] })).toEqual({ effect: 'changed', name: 'cafe' });
+  const { stdout } = await fleet.cli('--context', 'root', 'audit', 'list', 'app/cafe');
+  expect(stdout).toMatch(/change +application\/cafe/);
 });

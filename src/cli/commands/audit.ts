@@ -7,6 +7,7 @@ import { auditRecordSchema, auditVerdictSchema } from '../../core/model/views/au
 import { accept } from '../api/accept.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
+import { findKind, KINDS } from '../kinds.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
 import { formatAuditRecords, formatAuditVerdict } from '../output/audit-records.ts';
 import { formatJson } from '../output/json.ts';
@@ -72,7 +73,8 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
-function queryOf(subject: string | undefined, flags: AuditFlags): URLSearchParams {
+function queryOf(written: string | undefined, flags: AuditFlags): URLSearchParams {
+  const subject = written?.replace(/^[^/]+/, (word) => findKind(word, KINDS) ?? word);
   const { action, after, namespace, since: withinMs, user } = flags;
   const limit = Math.min(flags.limit, limits.auditPage);
   const query = new URLSearchParams();

@@ -62,6 +62,10 @@ describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
       }
   });
 
+  test('describe needs no kind for an instance', async () => {
+    expect(await run('describe shop-db-1')).toBe(await run('describe instance shop-db-1'));
+  });
+
   test('a name that stands for several instances at a site is refused', async () => {
     munich.backend.putInstance(`${id}.2.4`, parentKey(service, 2), `${id}.2`);
     expect(await rig.run(`logs shop-db-1 --site eu/munich -n ${namespace}`)).toMatchObject({

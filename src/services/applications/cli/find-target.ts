@@ -94,6 +94,11 @@ async function findNamed(client: ApiClient, written: string): Promise<string[]> 
   const name = fullNameIn(client, 'service', written);
   if (await isApplication(client, name)) return ['application', written];
   if ((await findError(client.service(name))) !== 'not_found') return ['service', written];
+  if (
+    /-\d+$/.test(written) &&
+    (await findError(client.instance(fullNameIn(client, 'instance', written)))) === null
+  )
+    return ['instance', written];
   const { program } = client.transport;
   throw new HintedError(
     'not_found',
