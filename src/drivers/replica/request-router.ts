@@ -3,7 +3,7 @@
  * replicas forward to it. With on-demand leadership, the replica that receives a request is its
  * gateway (Messina, section 4): it forwards the request to the leader, or becomes leader itself if
  * there is none. The gateway serves reads without a leader, after collecting the other replicas'
- * reports.
+ * reports. A replica without a quorum serves the requests that need no log, in both modes.
  */
 import { Condition } from '../../async/condition.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -30,6 +30,8 @@ export interface RoutedRequest {
   readonly isRead: boolean;
   /** Whether the request is a read that may be served without a leader. This excludes dry runs. */
   readonly isQuery: boolean;
+  /** Whether this replica can carry out the request without a quorum, as with a shell. */
+  readonly needsNoLog: boolean;
   /** The node whose usage history is requested, or null for any other request. */
   readonly usageOf: string | null;
   /** Whether the request came over a connection that this replica has dialled to its parent. */
@@ -172,13 +174,15 @@ export class RequestRouter {
     if (group.hasQuorum) await this.#untilLeader(ELECTION_TIMEOUT_MS);
     if (request.isAborted()) return;
     if (this.#hasLeader()) await this.route(request);
-    else request.refuse(group.hasQuorum ? 'not_leading' : 'no_quorum');
+    else if (group.hasQuorum) request.refuse('not_leading');
+    else if (request.needsNoLog) request.serve();
+    else request.refuse('no_quorum');
   }
 
   async #serveOnDemand(request: RoutedRequest): Promise<void> {
     const { clock, core, group } = this.#components;
     const isKnown = this.#isKnown(request);
-    if (request.isQuery) {
+    if (request.isQuery || (request.needsNoLog && !group.hasQuorum)) {
       if (isKnown) await this.collectReports();
       request.serve();
       this.#requestReportsWhileStreaming();

@@ -5,6 +5,12 @@ import type { ChildStreamPurpose, ChildStreams } from '../../drivers/orchestrato
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 
+/**
+ * Returns the node in this process while the replica has neither a quorum nor sessions with
+ * children, so that it reaches no other node. Returns null at other times.
+ */
+export type SoleNode = () => { readonly name: string; readonly dial: () => Promise<Duplex> } | null;
+
 export interface ChildDialer {
   readonly core: Pick<Orchestrator, 'viaOf'>;
   readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'replicaNamed'>;

@@ -4,6 +4,7 @@ import { type LeaderForwarding, refuse } from '../../adapters/tls/leader-forward
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { RequestRouter } from '../../drivers/replica/request-router.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
+import type { SoleNode } from './dial-child.ts';
 
 /** Each replica serves these paths itself, with or without a leader. */
 const LOCAL_PATHS = new Set([
@@ -25,10 +26,15 @@ const LOCAL_PATHS = new Set([
 const BLOB_PATH = /^\/v1\/(?:children|replicas)\/blobs(?:\/|$)/;
 /** With on-demand leadership, the replica to which the node is connected serves these paths. */
 const USAGE_PATH = /^\/v1\/(?:nodes\/([^/]+)\/usage|readings\/nodes\/([^/]+))$/;
+/** A replica can carry these out for its own node, even without a session. */
+const OWN_NODE_PATH = /^\/v1\/(?:debug|reboots)\//;
+/** With on-demand leadership, it also reaches the nodes and sites that are connected to it. */
+const CHILD_PATH = /^\/v1\/(?:clusters\/[^/]+\/api\/)*(?:blobs|reboots|upgrades)\//;
 
 export interface HttpRoutingComponents {
   readonly router: RequestRouter;
-  readonly core: Pick<Orchestrator, 'leads'>;
+  readonly core: Pick<Orchestrator, 'isInformed' | 'isServing' | 'leads'>;
+  readonly soleNode: SoleNode;
   readonly group: Pick<ReplicatedGroup, 'leader' | 'dialUrl'>;
   readonly forwarding: LeaderForwarding;
   readonly handler: (request: IncomingMessage, response: ServerResponse) => void;
@@ -74,6 +80,7 @@ export class HttpRouting {
     await router.route({
       isRead: isRead(request.method, query),
       isQuery: request.method === 'GET',
+      needsNoLog: this.#needsNoLog(path),
       usageOf: usage?.[1] ?? usage?.[2] ?? null,
       isFromParent: isParent(request),
       isSenderKnown: () => isKnown(request),
@@ -82,6 +89,16 @@ export class HttpRouting {
       forward: (to) => forwarding.forward(request, response, to, group.dialUrl(to)),
       refuse: (code) => refuse(response, code, null),
     });
+  }
+
+  /**
+   * Until a replica has known a leader since its start, it may lack the last entries of its own
+   * log, such as the revocation of a token. It then only reports how a reboot has ended.
+   */
+  #needsNoLog(path: string): boolean {
+    const { core, soleNode } = this.#components;
+    if (!core.isInformed && !path.startsWith('/v1/reboots/')) return false;
+    return core.isServing ? CHILD_PATH.test(path) : soleNode() !== null && OWN_NODE_PATH.test(path);
   }
 }
 

@@ -28,6 +28,7 @@ import type { Relay } from '../../services/connections/node/relay.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { completeOidc } from '../up/oidc-settings.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
+import type { SoleNode } from './dial-child.ts';
 import { HttpRouting } from './http-routing.ts';
 import {
   createChildJoinService,
@@ -48,6 +49,7 @@ export interface OrchestratorApiComponents extends ApiBackendComponents, JoinSer
   readonly events: ReplicaEvents;
   readonly parent: ParentConnection;
   readonly relay: Relay;
+  readonly soleNode: SoleNode;
 }
 
 export interface OrchestratorApiInit extends JoinServicesInit {
@@ -78,7 +80,7 @@ export class OrchestratorApi implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { clock, identity, core, features, group, events } = this.#components;
+    const { clock, identity, core, features, group, events, soleNode } = this.#components;
     const onDefect = (error: unknown, where: string) => this.#logDefect(error, where);
     const api = await createApi({
       backend: this.#backend,
@@ -109,6 +111,7 @@ export class OrchestratorApi implements Subsystem {
       router,
       core,
       group,
+      soleNode,
       onDefect,
       forwarding: this.#forwarding,
       handler: api.handler,

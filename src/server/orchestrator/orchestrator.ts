@@ -33,6 +33,7 @@ import { taskHomeOf } from '../worker/container-runtimes.ts';
 import { LocalNode } from '../worker/local-node.ts';
 import { AuditOutbox } from './audit-outbox.ts';
 import { claimLead } from './claim-lead.ts';
+import type { SoleNode } from './dial-child.ts';
 import { AdminToken } from './first-start.ts';
 import { OrchestratorApi } from './orchestrator-api.ts';
 import { OrchestratorListener } from './orchestrator-listener.ts';
@@ -72,12 +73,14 @@ export async function startOrchestrator(
     { ...common, hooks, policyModule, positions },
     { ...init, coreInit: coreInitOf(settings) },
   );
-  const { driver, group, localDownlink } = replica;
+  const { core, driver, group, localDownlink } = replica;
+  const soleNode: SoleNode = () => (core.isServing || group.hasQuorum ? null : localNode);
   const shared = {
     ...common,
     ...replica,
     policyModule,
     positions,
+    soleNode,
     outbox: new AuditOutbox(
       { ...common, commit: (pending): Promise<void> => api.commitAction(pending) },
       settings.directory,

@@ -27,6 +27,7 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
 import type { NodeSettings } from '../up/run-node.ts';
 import type { AuditOutbox } from './audit-outbox.ts';
+import type { SoleNode } from './dial-child.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 
@@ -47,6 +48,7 @@ export interface ReplicaFeatureComponents {
   readonly group: ReplicatedGroup;
   readonly events: ReplicaEvents;
   readonly streams: ChildStreams;
+  readonly soleNode: SoleNode;
   readonly parent: ParentConnection;
   readonly relay: Relay;
   readonly outbox: Pick<AuditOutbox, 'record'>;

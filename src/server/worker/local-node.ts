@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { type Duplex, duplexPair } from 'node:stream';
 import type { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
@@ -84,6 +85,15 @@ export class LocalNode implements Subsystem {
 
   readonly connectUser: RunningAgent['connectUser'] = (instance, port) =>
     this.#agent?.connectUser(instance, port) ?? null;
+
+  /** Connects to `server` within the process, which needs no session. */
+  readonly dial = async (): Promise<Duplex> => {
+    const [near, far] = duplexPair();
+    near.once('close', () => far.destroy());
+    far.once('close', () => near.destroy());
+    this.server.serve(far);
+    return near;
+  };
 
   async start(): Promise<void> {
     const { clock, core, driver, events } = this.#components;

@@ -35,6 +35,7 @@ export function respond(process: ReplicaProcess, sent: GroupRequest): Promise<Re
       .route({
         isRead,
         isQuery: isRead,
+        needsNoLog: false,
         usageOf: null,
         isFromParent: false,
         isSenderKnown: () => true,

@@ -72,13 +72,14 @@ export function findForParent(
 
 /**
  * Chooses one of the candidates that the user may enter (host-access/allowed-or-permitted). Prefers
- * a ready instance but accepts another, because users often want to see why none is ready. Throws a
- * `CodedError`.
+ * a ready instance but accepts another, because users often want to see why none is ready. With
+ * `soleNode`, there are no reports, and only that node is reachable. Throws a `CodedError`.
  */
 export function chooseTarget(
   context: ViewContext,
   { instances, what }: Omit<DebugCandidates, 'scope'>,
   order: DebugOrder,
+  soleNode?: string,
 ): DebugTarget {
   const { observations, state } = context;
   const pathTo = (child: string) => (order.path ? `${order.path}/${child}` : child);
@@ -94,7 +95,11 @@ export function chooseTarget(
     // A cluster reports the worst state of its copies, so let it decide whether one of them runs.
     .filter(({ child, copies, state }) => child !== null && (isUsable(state) || copies))
     .sort((a, b) => rankOf(a) - rankOf(b));
-  const online = running.filter(({ child }) => observations.hasSession(child ?? ''));
+  const online = soleNode
+    ? instances.filter(
+        ({ child, isStaging, leaving }) => child === soleNode && !isStaging && !leaving,
+      )
+    : running.filter(({ child }) => observations.hasSession(child ?? ''));
   const refusals = online.map(({ child, id }) =>
     // Port forwarding grants no more than a normal connection to the program. A cluster may run
     // another version than this orchestrator wants, so the cluster does the check.
@@ -107,6 +112,7 @@ export function chooseTarget(
     return { instance: chosen.id, child: chosen.child, path: pathTo(chosen.child) };
   const [refusal] = refusals;
   if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
+  if (soleNode) throw new CodedError('no_quorum', `this replica reaches only ${soleNode}`);
   const children = views.flatMap(({ child }) => child ?? []);
   if (children[0] !== undefined && !children.some((child) => observations.hasSession(child)))
     throw new CodedError('unavailable', `${what} is on ${pathTo(children[0])}, which is offline`);
@@ -115,11 +121,18 @@ export function chooseTarget(
 }
 
 /** The target of a shell, which must be one of this orchestrator's own nodes. */
-export function findNodeTarget({ observations, state }: ViewContext, name: string): DebugTarget {
+export function findNodeTarget(
+  { observations, state }: ViewContext,
+  name: string,
+  soleNode?: string,
+): DebugTarget {
   if (isCluster(state, name))
     throw new CodedError('conflict', `${name} is a site; name one of its nodes as ${name}/NODE`);
   if (!state.children.has(name)) throw new CodedError('not_found', `node ${name}`);
-  if (!observations.hasSession(name)) throw new CodedError('unavailable', `${name} is offline`);
+  if (soleNode && name !== soleNode)
+    throw new CodedError('no_quorum', `this replica reaches only ${soleNode}`);
+  if (!soleNode && !observations.hasSession(name))
+    throw new CodedError('unavailable', `${name} is offline`);
   return { instance: name, child: name, path: name };
 }
 

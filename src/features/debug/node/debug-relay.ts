@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import { join } from '../../../adapters/streams/join.ts';
-import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
+import { type StreamRequest, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { ACTIONS_HEADER } from '../../../api/access/forwarded-actions.ts';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
@@ -21,6 +21,7 @@ import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestra
 import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { AuditOutbox } from '../../../server/orchestrator/audit-outbox.ts';
+import type { SoleNode } from '../../../server/orchestrator/dial-child.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
 import {
   chooseTarget,
@@ -46,6 +47,7 @@ export interface DebugRelayComponents {
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'recordHop'>;
   readonly outbox: Pick<AuditOutbox, 'record'>;
   readonly relay: Pick<Relay, 'openStream'>;
+  readonly soleNode: SoleNode;
 }
 
 /** Each connection of `port-forward` is a session. Sessions within this period share one event. */
@@ -95,12 +97,13 @@ export class DebugRelay {
 
   #resolve(written: DebugOrder, principal: Principal): [DebugTarget, DebugOrder] {
     const context = this.#context();
+    const soleNode = this.#components.soleNode()?.name;
     if (written.action.type === 'shell')
-      return [findNodeTarget(context, written.instance), written];
+      return [findNodeTarget(context, written.instance, soleNode), written];
     const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     const candidates = findForUser(context.state, written.instance, isReachable);
     const order = { ...written, hostPermissions: listHostPermissions(principal, candidates.scope) };
-    return [chooseTarget(context, candidates, order), order];
+    return [chooseTarget(context, candidates, order, soleNode), order];
   }
 
   /**
@@ -134,7 +137,11 @@ export class DebugRelay {
     const { child, instance, path } = target;
     const trace = this.#continueTrace(target, order);
     const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path, trace }) };
-    return (await this.#components.relay.openStream(child, headers)).stream;
+    const sole = this.#components.soleNode();
+    if (sole?.name !== child)
+      return (await this.#components.relay.openStream(child, headers)).stream;
+    const tunnel = await Tunnel.request(await sole.dial(), child);
+    return (await tunnel.open(headers).finally(() => tunnel.end())).stream;
   }
 
   /** Records this level's span of a traced session, and returns the context for the child. */

@@ -31,7 +31,7 @@ export function register(group: Command, shell: Shell): void {
     .option('--all-sites', 'reboot the nodes of all sites')
     .option('--sites <selector>', 'reboot the nodes of the sites with these labels', selectorOption)
     .option('--since <time>', 'skip the nodes that have booted since this time', timeOption)
-    .option('--force', 'reboot even if another node of the site is offline')
+    .option('--force', 'reboot even if another node is offline, or there is no quorum')
     .addOption(
       new Option('--timeout <duration>', 'time limit for each node')
         .argParser(durationOption)

@@ -8,7 +8,7 @@ export const rebootOrderSchema = z.strictObject({
   step: z.enum(['status', 'announce', 'reboot']),
   /** From `status`. The other steps do nothing unless it is still the current one. */
   bootId: z.optional(boundedString(64)),
-  /** Proceeds even if other nodes are offline. */
+  /** Proceeds even if other nodes are offline, or there is no quorum. */
   isForced: z.optional(z.boolean()),
   /** Proceeds outside the site's maintenance windows. */
   isNow: z.optional(z.boolean()),

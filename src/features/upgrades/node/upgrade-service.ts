@@ -29,7 +29,7 @@ import { upgradesInProcess } from './up.ts';
 
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
-  readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'otherVoters' | 'replicaNamed'>;
+  readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'hasQuorum' | 'otherVoters' | 'replicaNamed'>;
   readonly core: Pick<Orchestrator, 'leads' | 'state' | 'viaOf' | 'viewContext'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'files'>;
@@ -47,8 +47,10 @@ export class UpgradeService implements UpgradeRouter {
   }
 
   async send(node: string, order: UpgradeOrder, user: UserBackend): Promise<UpgradeReport> {
-    const { clock, core, driver } = this.#components;
+    const { clock, core, driver, group } = this.#components;
     const { isNow, package: file, step, version } = order;
+    if (!group.hasQuorum && group.replicaNamed(node) !== null)
+      throw new CodedError('no_quorum', 'a replica keeps a new version only if it joins its group');
     const hold = isNow ? undefined : findMachineHold(core.viewContext(clock.nowMs()));
     if (hold && step === 'restart')
       return { ...(await this.#deliver(node, { ...order, step: 'report' })), hold };
@@ -88,10 +90,11 @@ export class UpgradeService implements UpgradeRouter {
   }
 
   async expectRestart(child: string): Promise<void> {
-    const { core, driver } = this.#components;
+    const { core, driver, group } = this.#components;
     const outcome = await driver.submit({ type: 'expectRestart', child });
-    // A leader whose log accepts nothing cannot move the child's instances either.
-    if (outcome.ok || (outcome.error.code === 'unavailable' && core.leads)) return;
+    // While the log accepts nothing, the child's instances cannot be moved either.
+    if (outcome.ok || !group.hasQuorum || (outcome.error.code === 'unavailable' && core.leads))
+      return;
     throw new CodedError(outcome.error.code, outcome.error.what);
   }
 
