@@ -188,6 +188,19 @@ test('a restore that a power cut has interrupted waits for a disk that is mounte
   expect(await sh('cat /srv/second-disk/sales')).toBe('saved');
 });
 
+test('a restore that meets an error after its commit waits, and succeeds (backups/outcome-is-known)', async () => {
+  await saveAndChange();
+  cleanUp(`chattr -i ${HOST}/sales`);
+  await sh(`chattr +i ${HOST}/sales`);
+  const { length: logged } = box.readLog();
+  const restore = tendril('volume restore till --yes').then(() => 'restored', String);
+  await waitFor('the till cannot start', () => /cannot|failed/.test(box.readLog().slice(logged)));
+  expect(exists('volumes/.committed/till')).toBe(true);
+  await sh(`chattr -i ${HOST}/sales`);
+  expect(await restore).toBe('restored');
+  await expectData('saved');
+});
+
 test('backups/leave-space-for-services: a full node refuses, and keeps its data', async () => {
   const id = await saveAndChange();
   const pid = await waitForTill();

@@ -2,7 +2,8 @@
  * Stores the jobs of an application with its snapshots, and reports their outcomes.
  *
  *  - backups/outcome-is-known: A job is stored before it begins and when it ends. After a restart
- *    in between, it has succeeded if and only if its data has replaced the earlier data.
+ *    or an error in between, it has succeeded if and only if its data has replaced the earlier
+ *    data.
  */
 import { existsSync } from 'node:fs';
 import { sleep } from '../../../async/sleep.ts';
@@ -37,11 +38,15 @@ export function storeJob({ snapshots }: LocalApplication, job: StoredJob): Promi
   });
 }
 
-/** Ends a job that an earlier process has left. Rejects unless it has replaced the data. */
+/**
+ * Ends a job that `failure` has interrupted, or else that an earlier process has left. Finishes a
+ * committed replacement first, and rejects unless the job has replaced the data.
+ */
 export async function concludeJob(
   { components, name }: LocalApplication,
   { type }: JobAction,
   job: RunningJob,
+  failure?: unknown,
 ): Promise<void> {
   const { agent, clock, signal } = components;
   for (; type === 'restore' || type === 'import'; await sleep(clock, RETRY_MS, signal))
@@ -53,6 +58,7 @@ export async function concludeJob(
       job.step(toCodedError(error).message);
     }
   if (existsSync(job.receipt)) return;
+  if (failure) throw failure;
   const remains = REMAINS[type] ?? 'run the command again';
   throw new CodedError('volume_failed', `the node restarted before the job finished; ${remains}`);
 }

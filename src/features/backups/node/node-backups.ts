@@ -212,6 +212,7 @@ export class NodeBackups {
     job: RunningJob,
   ): Promise<void> {
     const { application, runner } = await this.#load(layout.application);
+    const conclude = (error: unknown) => concludeJob(application, action, job, error);
     runner.giveWay();
     switch (action.type) {
       case 'snapshot':
@@ -224,9 +225,9 @@ export class NodeBackups {
         return runner.remove(found);
       }
       case 'restore':
-        return restoreSnapshot(application, { ...action, automatic }, layout, job);
+        return restoreSnapshot(application, { ...action, automatic }, layout, job).catch(conclude);
       case 'import':
-        return importVolume(application, name, action, job);
+        return importVolume(application, name, action, job).catch(conclude);
       case 'copy':
         return copyIntoVolume(application, name, action, job);
       default:
