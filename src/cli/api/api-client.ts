@@ -78,7 +78,8 @@ import { readChange, type WatchMessage } from './watch-messages.ts';
 
 /** Shorter than the time for which the transport repeats a request without a response. */
 const SLOW_RESPONSE_MS = 9_000;
-const DELETION_WAIT_MS = 120_000;
+/** A call to a node that takes long can time out at any moment, once at each level. */
+const QUICK_FAILURES = 3;
 
 export interface TokenRequest {
   readonly role: TokenRole;
@@ -318,18 +319,19 @@ export class ApiClient {
     );
   }
 
+  /** Waits for the outcome as long as the orchestrator responds and reaches the node. */
   async deleteVolume(name: string): Promise<ApplyOutcome> {
     const path = `/v1/volumes/${encodeURIComponent(name)}`;
     const headers = { 'idempotency-key': crypto.randomUUID() };
-    for (const startMs = performance.now(); ;) {
+    for (let failures = 0; ;) {
       const sentMs = performance.now();
       try {
         return accept(outcomeSchema, await this.transport.json('DELETE', path, { headers }));
       } catch (error) {
         if (!(error instanceof CodedError) || error.code !== 'unreachable') throw error;
-        // After a timeout, the same request joins the deletion that is under way.
-        const isSlow = performance.now() - sentMs > SLOW_RESPONSE_MS;
-        if (isSlow && performance.now() - startMs < DELETION_WAIT_MS) continue;
+        // The same request joins the deletion that is under way, or returns its stored outcome.
+        failures = performance.now() - sentMs > SLOW_RESPONSE_MS ? 0 : failures + 1;
+        if (failures <= QUICK_FAILURES && (await this.volumes().catch(() => null))) continue;
         const hint = `A deletion that has begun finishes by itself; ${this.transport.program} events shows when.`;
         throw new HintedError(error.code, withoutTitle(error.code, error.message), [], hint);
       }

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { CodedError } from '../../core/model/errors.ts';
 import { CliRig } from '../testing/cli-rig.ts';
 import { childView, NOW_MS, serviceView, tokenView } from '../testing/views.ts';
 
@@ -17,6 +18,21 @@ it('asks before a volume is erased, and a script needs --yes for several places'
   expect((await rig.run('delete volume db/data')).stderr).toMatch(/erases db.data on graz.* ulm/);
   expect(rig.backend.keptVolumes).toHaveLength(2);
   expect((await rig.run('delete volume db/data --yes')).code).toBe(0);
+});
+
+it.each([
+  [2, { code: 0, stdout: 'volume/db/data deleted\n' }],
+  [Infinity, { code: 5, stderr: expect.stringContaining('finishes by itself') }],
+])('waits for the outcome of a deletion whose call fails %d times', async (failures, result) => {
+  const { backend } = rig;
+  backend.keptVolumes.push({ name: 'db/data', instance: null, createdAtMs: NOW_MS, child: 'ulm' });
+  const remove = backend.deleteVolume.bind(backend);
+  let calls = 0;
+  backend.deleteVolume = async (owner, name) => {
+    if (calls++ < failures) throw new CodedError('unreachable', 'ulm did not respond in time');
+    return remove(owner, name);
+  };
+  expect(await rig.run('delete volume db/data')).toMatchObject(result);
 });
 
 it.each([
