@@ -3,6 +3,7 @@
  *
  *  - volumes/adopt-only-on-join: Data that a child was never assigned attracts a service only if
  *    the child reports it when it joins, or in its first report after a restore.
+ *  - volumes/omitted-is-unknown: Data that a truncated report omits keeps its last known state.
  */
 import { scopeOfVolume } from '../../core/access/scopes.ts';
 import { isEqual } from '../../core/base/equal.ts';
@@ -33,6 +34,12 @@ const AFTER_JOIN_MS = 3_600_000;
 
 type RecordChange = Parameters<DataTable['update']>[1];
 
+export interface ChildVolumes {
+  readonly child: string;
+  readonly reports: readonly VolumeReport[];
+  readonly isPartial?: true;
+}
+
 interface ReportedChanges {
   readonly changed: readonly (readonly [DataRecord, RecordChange])[];
   /** The records whose ids are gone, and are not missed. */
@@ -47,6 +54,7 @@ interface ReportedChanges {
 export function compareReports(
   records: readonly DataRecord[],
   reports: readonly VolumeReport[],
+  isPartial = false,
 ): ReportedChanges {
   const keyOf = ({ id, name }: Pick<DataRecord, 'id' | 'name'>) => `${name} ${id}`;
   const unseen = new Map(limitFolders(reports).map((report) => [keyOf(report), report]));
@@ -68,7 +76,8 @@ export function compareReports(
       // Each report can list new folders, so the folders of missing data need their own limit.
       missingFoldersLength += record.folders ? JSON.stringify(record.folders).length : 0;
       const fits = missingFoldersLength <= limits.reportedFoldersLength;
-      changes.push([record, { state: 'missing', folders: fits ? record.folders : undefined }]);
+      const state = isPartial ? record.state : 'missing';
+      changes.push([record, { state, folders: fits ? record.folders : undefined }]);
     }
   }
   const missing = new Set(
@@ -108,25 +117,22 @@ function isRenamed(record: DataRecord, { id, name }: VolumeReport): boolean {
 }
 
 /** A pool node that has joined a formed cluster reports its data to that cluster. */
-function compareAt(state: OrchestratorState, child: string, reports: readonly VolumeReport[]) {
+function compareAt(state: OrchestratorState, { child, isPartial, reports }: ChildVolumes) {
   const records = state.volumes.recordsAt(child);
   return claimOn(state, child)?.isMember
     ? { changed: [], vacated: records.filter(hasId), added: [] }
-    : compareReports(records, reports);
+    : compareReports(records, reports, isPartial);
 }
 
 /** Whether `recordVolumes` would change the state. */
-export function isNews(
-  state: OrchestratorState,
-  child: string,
-  reports: readonly VolumeReport[],
-): boolean {
+export function isNews(state: OrchestratorState, reported: ChildVolumes): boolean {
+  const { child } = reported;
   const member = state.children.get(child);
   if (!member) return false;
   return (
     member.awaitsVolumeReport === true ||
     state.volumes.isFormer(child) ||
-    Object.values(compareAt(state, child, reports)).some(({ length }) => length > 0) ||
+    Object.values(compareAt(state, reported)).some(({ length }) => length > 0) ||
     state.volumes.recordsAt(child).some((record) => isAdoptable(state, record))
   );
 }
@@ -134,10 +140,11 @@ export function isNews(
 /** Applies a child's report of all its data. */
 export function recordVolumes(
   state: OrchestratorState,
-  { child, reports }: { readonly child: string; readonly reports: readonly VolumeReport[] },
+  reported: ChildVolumes,
   changes: Changes,
   { atMs, referenceMs }: { readonly atMs: number; readonly referenceMs: number },
 ): void {
+  const { child } = reported;
   const member = state.children.get(child);
   if (!member) return;
   const mayBringData = member.awaitsVolumeReport || atMs - member.record.joinedAtMs < AFTER_JOIN_MS;
@@ -145,7 +152,7 @@ export function recordVolumes(
   state.volumes.childReported(child);
   const before = new Map(state.volumes.recordsAt(child).map((one) => [one.id, one.state]));
   const endedJobs = new Set(state.volumes.recordsAt(child).map(({ lastJob }) => lastJob?.id));
-  changeKnownData(state, [child], changes, () => applyReports(state, child, reports, atMs));
+  changeKnownData(state, [child], changes, () => applyReports(state, reported, atMs));
   for (const record of state.volumes.recordsAt(child).filter(hasId)) {
     const futureTimes = noteFutureTimes(record, referenceMs);
     if (!isEqual(futureTimes, record.futureTimes)) state.volumes.update(record, { futureTimes });
@@ -167,14 +174,10 @@ export function recordVolumes(
   changes.capacityFreed = true; // instances may have waited for this report
 }
 
-function applyReports(
-  state: OrchestratorState,
-  child: string,
-  reports: readonly VolumeReport[],
-  atMs: number,
-): void {
+function applyReports(state: OrchestratorState, reported: ChildVolumes, atMs: number): void {
+  const { child } = reported;
   const table = state.volumes;
-  const { added, changed, vacated } = compareAt(state, child, reports);
+  const { added, changed, vacated } = compareAt(state, reported);
   for (const [record, change] of changed) table.update(record, change);
   const renamed = new Map(added.map((one) => [one, vacated.find((old) => isRenamed(old, one))]));
   for (const record of vacated) {

@@ -32,3 +32,32 @@ test.each<[string, (round: number) => Partial<VolumeReport>]>([
     expect(Buffer.byteLength(entry)).toBeLessThan(limits.logEntryBytes);
   expect(root.core.state.volumes.recordsAt('ulm')).toMatchObject([DATA]);
 });
+
+test('volumes/omitted-is-unknown: only a list below the limit shows that a volume is missing', () => {
+  const root = new TestOrchestrator();
+  root.cluster('ulm', ['box']);
+  const stateAfter = (volumes: VolumeReport[]) => {
+    root.report('ulm', [], [], { volumes });
+    root.pass(1_000, 'ulm');
+    return root.core.state.volumes.recordsAt('ulm').find(({ name }) => name === DATA.name)?.state;
+  };
+  const others = volumesWith({ id: 'b'.repeat(16) });
+  expect(stateAfter([DATA])).toBe('present');
+  expect(stateAfter(others)).toBe('present');
+  expect(stateAfter([{ ...DATA, state: 'missing' }, ...others.slice(1)])).toBe('missing');
+  expect(stateAfter([DATA, ...others.slice(1)])).toBe('present');
+  expect(stateAfter(others.slice(1))).toBe('missing');
+});
+
+test('full lists that always name other volumes do not fill the table', () => {
+  const root = new TestOrchestrator();
+  root.cluster('ulm', ['box']);
+  for (const round of 'abcd') {
+    const volumes = volumesWith({ id: round.repeat(16) });
+    root.report('ulm', [], [], {
+      volumes: volumes.map((one) => ({ ...one, name: one.name + round })),
+    });
+    root.pass(1_000, 'ulm');
+  }
+  expect(root.core.state.volumes.recordsAt('ulm')).toHaveLength(2 * limits.reportedVolumes);
+});

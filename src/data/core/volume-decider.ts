@@ -2,23 +2,22 @@
 
 import { limits } from '../../core/base/limits/limits.ts';
 import { jsonSizeOf } from '../../core/model/messages/json-size.ts';
-import { limitFolders, type VolumeReport } from '../../core/model/messages/volume-ids.ts';
+import {
+  isFullList,
+  limitFolders,
+  type VolumeReport,
+} from '../../core/model/messages/volume-ids.ts';
 import type { ObservedChild } from '../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../core/orchestrator/context.ts';
 import type { Decider } from '../../core/orchestrator/rounds.ts';
 import type { Command } from '../../core/orchestrator/state/commands.ts';
 import { claimOn } from '../../core/orchestrator/state/queries.ts';
 import type { DataRecord } from './data-table.ts';
-import { isNews } from './reports.ts';
+import { type ChildVolumes, isNews } from './reports.ts';
 
 /** Once a log entry has this many volume reports, the remaining children go into a later entry. */
 const REPORTS_PER_ENTRY = 1_000;
 const NONE: readonly VolumeReport[] = [];
-
-interface ChildVolumes {
-  readonly child: string;
-  readonly reports: readonly VolumeReport[];
-}
 
 export class VolumeDecider implements Decider {
   readonly #context: OrchestratorContext;
@@ -75,12 +74,13 @@ export class VolumeDecider implements Decider {
       const records = state.volumes.recordsAt(child);
       const agreed = this.#agreed.get(link);
       if (agreed?.reports === reports && agreed.records === records) continue;
-      const limited = isNews(state, child, reports) ? limitFolders(reports) : null;
+      const reported = { child, reports, ...(isFullList(reports) && { isPartial: true as const }) };
+      const limited = isNews(state, reported) ? limitFolders(reports) : null;
       const size = limited ? jsonSizeOf(limited) : 0;
       if (limited && size <= limits.volumeEntryBytes) {
         bytes += size;
         if (bytes > limits.volumeEntryBytes) break;
-        changes.push({ child, reports: limited });
+        changes.push({ ...reported, reports: limited });
         count += 1 + reports.length;
       } else this.#agreed.set(link, { reports, records });
       if (count >= REPORTS_PER_ENTRY) break;

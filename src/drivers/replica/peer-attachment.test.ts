@@ -47,13 +47,28 @@ test('without the results of its nodes, a run keeps its outcome but not its file
   ]);
 });
 
+const session = { session: 's', software: '0.1.0', protocol: 1, version: 0, heardAgoMs: 0 };
+const child = { ...session, summary: mergeSummaries([]), instances: [], runningForMs: {} };
+
 test('an oversized child does not push out the others', () => {
-  const session = { session: 's', software: '0.1.0', protocol: 1, version: 0, heardAgoMs: 0 };
-  const child = { ...session, summary: mergeSummaries([]), instances: [], runningForMs: {} };
   const features = { padding: 'x'.repeat(limits.peerAttachmentBytes) };
   const children = [
     { ...child, name: 'a', features },
     { ...child, name: 'b' },
   ];
-  expect(decodeReport(encodeReport({ load: 0, children }))?.children).toEqual([children[1]]);
+  const report = decodeReport(encodeReport({ load: 0, children }));
+  expect(report).toEqual({ load: 0, children: [children[1]], omitted: ['a'] });
+});
+
+test('a report of many children fits, and names each of them once', () => {
+  const children = Array.from({ length: 2_000 }, (_, at) => ({
+    ...child,
+    name: `n${(at * 7) % 2_000}`,
+  }));
+  const bytes = encodeReport({ load: 0, children });
+  expect(bytes.length).toBeLessThanOrEqual(limits.peerAttachmentBytes);
+  const { children: whole, omitted = [] } = must(decodeReport(bytes), 'a valid report');
+  expect(Math.min(whole.length, omitted.length)).toBeGreaterThan(100);
+  const names = [...whole.map(({ name }) => name), ...omitted];
+  expect(names.sort()).toEqual(children.map(({ name }) => name).sort());
 });

@@ -7,8 +7,8 @@ import { type PeerReport, peerReportSchema } from '../../core/model/messages/pee
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 
 /**
- * Encodes the report in at most `maxBytes`. The leader treats an omitted child as offline, so the
- * largest children are dropped first, and a hostile one cannot push out the others.
+ * Encodes the report in at most `maxBytes`. The largest children are omitted first, so a hostile
+ * one cannot push out the others. Their names take precedence (reports/omitted-is-unknown).
  */
 export function encodeReport(
   report: PeerReport,
@@ -19,14 +19,19 @@ export function encodeReport(
     Object.assign(fitted, feature.fitPeerReport?.(report, { maxBytes, sizeOf }));
   const whole = Buffer.from(JSON.stringify(fitted));
   if (whole.length <= maxBytes) return whole;
-  let leftBytes = maxBytes - sizeOf({ ...fitted, children: [] });
-  const sized = report.children.map((child) => ({ child, bytes: sizeOf(child) + 1 }));
-  const children: PeerReport['children'] = [];
-  for (const { bytes, child } of sized.sort((a, b) => a.bytes - b.bytes)) {
+  let leftBytes = maxBytes - sizeOf({ ...fitted, children: [], omitted: [] });
+  const take = (bytes: number) => {
+    if (bytes > leftBytes) return false;
     leftBytes -= bytes;
-    if (leftBytes >= 0) children.push(child);
-  }
-  return Buffer.from(JSON.stringify({ ...fitted, children }));
+    return true;
+  };
+  const named = report.children
+    .map((child) => ({ child, restBytes: sizeOf(child) - sizeOf(child.name) }))
+    .sort((a, b) => a.restBytes - b.restBytes)
+    .filter(({ child }) => take(sizeOf(child.name) + 1));
+  const children = named.flatMap(({ child, restBytes }) => (take(restBytes) ? child : []));
+  const omitted = named.slice(children.length).map(({ child }) => child.name);
+  return Buffer.from(JSON.stringify({ ...fitted, children, omitted }));
 }
 
 /** Decodes the report attached to a vote, or returns null if it is invalid. */

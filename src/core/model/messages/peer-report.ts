@@ -47,6 +47,8 @@ export const peerReportSchema = tolerant(
     /** The mean measured load of the nodes below this replica's children, 0 to 1. */
     load: z.number().check(z.minimum(0)),
     children: z.array(childReportSchema).check(maxItems(limits.children)),
+    /** The children that are connected too, but whose reports did not fit. */
+    omitted: z.optional(z.array(nameSchema).check(maxItems(limits.children))),
     ...FEATURE_FIELDS.peerReport,
   }),
 );

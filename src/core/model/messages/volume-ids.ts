@@ -107,6 +107,11 @@ export const volumeReportsSchema = z
   .array(volumeReportSchema)
   .check(maxItems(limits.reportedVolumes));
 
+/** A child truncates its list at the limit, so a full list may omit volumes that it has. */
+export function isFullList(reports: readonly VolumeReport[]): boolean {
+  return reports.length >= limits.reportedVolumes;
+}
+
 /**
  * Drops `folders` from the reports once their total length exceeds the limit. The volumes
  * themselves are still reported, so they keep pinning their services to the child.

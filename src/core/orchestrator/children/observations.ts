@@ -17,6 +17,8 @@
  *    connected to that one, the child is not silent. A child that no replica reports to a new
  *    leader may have been connected to a replica that has failed, so its silence counts from when
  *    the connection to a peer was last lost.
+ *  - reports/omitted-is-unknown: A child that another replica names without its report is not
+ *    silent either. It has no session here, and is expected, like one that has yet to connect.
  *  - upgrade/restart-lease: The instances of a child are not replaced during the lease of its
  *    restart. Every replica learns of the lease from the log, and keeps it when the leader changes.
  */
@@ -468,9 +470,21 @@ export class Observations {
           });
       }
     }
-    for (const [name, link] of this.children) {
-      if (link.via !== peer || there.has(name) || link.session === null) continue;
+    for (const name of report.omitted ?? []) {
+      const link = state.children.has(name) ? this.getOrCreate(name, nowMs) : null;
+      if (!link || (link.session !== null && link.via !== peer)) continue;
+      there.add(name);
+      isNews ||= !isOmitted(link);
+      link.via = peer;
       link.session = null;
+      link.hasConnected = link.isMissed = false;
+      link.lastHeardMs = nowMs;
+    }
+    for (const [name, link] of this.children) {
+      if (link.via !== peer || there.has(name) || (link.session === null && !isOmitted(link)))
+        continue;
+      link.session = null;
+      link.hasConnected = true;
       link.lastHeardMs = nowMs;
       link.heartbeatMs = HEARTBEAT_MS;
       isNews = true;
@@ -481,9 +495,11 @@ export class Observations {
 
   /** Keeps the children of connected peers from counting as silent (reports/via-other-replica). */
   refreshViaPeers(connected: ReadonlySet<string>, nowMs: number): void {
-    for (const link of this.children.values())
-      if (link.via !== null && link.session !== null && connected.has(link.via))
-        link.lastHeardMs = link.confirmedMs = nowMs;
+    for (const link of this.children.values()) {
+      if (link.via === null || !connected.has(link.via)) continue;
+      if (link.session !== null) link.lastHeardMs = link.confirmedMs = nowMs;
+      else if (isOmitted(link)) link.lastHeardMs = nowMs;
+    }
   }
 
   /**
@@ -516,6 +532,10 @@ export class Observations {
     this.children.delete(child);
     this.#restartEndsMs.delete(child);
   }
+}
+
+function isOmitted({ hasConnected, via }: ObservedChild): boolean {
+  return via !== null && !hasConnected;
 }
 
 function noteContents(link: ObservedChild, reports: Hello['contents'] = []): void {

@@ -80,7 +80,7 @@ export interface ObservedChild {
   isInOutage: boolean;
   /** Null if the link has had no drop since this replica began to observe. */
   drops: LinkDrops | null;
-  /** Whether the child has connected since this replica began to observe. */
+  /** Whether the child has connected since this replica began to observe, and is not omitted. */
   hasConnected: boolean;
   /**
    * With leadership on demand: the replica that has the child's session, or null if it is this

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { sha256 } from '../../../drivers/sha256.ts';
 import { serviceSpecSchema } from '../../model/spec/service.ts';
+import type { OrchestratorInput } from '../contract.ts';
 import { apply } from '../state/apply.ts';
 import type { Decision } from '../state/commands.ts';
 import { OrchestratorState } from '../state/state.ts';
@@ -103,4 +104,27 @@ it('takes a volume for missing only on a report of the current term', () => {
   replica.hears('n');
   replica.pass(2_000);
   expect(findState()).toBe('missing');
+});
+
+it.each<[string, OrchestratorInput]>([
+  ['reports it as gone', { type: 'peerReported', peer: 'a', report: { load: 0, children: [] } }],
+  ['is gone itself', { type: 'peersConnected', peers: [] }],
+])('reports/omitted-is-unknown: a child is lost only once its replica %s', (_, end) => {
+  const replica = new OnDemandReplica();
+  const leadership = { leads: true, term: 2, leader: 'b', votes: ['a', 'b'] };
+  replica.given(...FOUNDED, JOINED, WEB, { type: 'decide', decisions: [PLACED] });
+  replica.take({ type: 'leadershipChanged', leadership });
+  replica.take({ type: 'peersConnected', peers: ['a'] });
+  replica.hears('n');
+  replica.take({
+    type: 'peerReported',
+    peer: 'a',
+    report: { load: 0, children: [], omitted: ['n'] },
+  });
+  replica.pass(300_000);
+  expect(childState('n', replica.core.viewContext(replica.nowMs))).toBe('expected');
+  expect([...replica.core.state.instances.values()]).toMatchObject([{ id: 'web-1', lost: false }]);
+  replica.take(end);
+  replica.pass(60_000);
+  expect(replica.core.state.instances.get('web-1')?.lost).toBe(true);
 });

@@ -333,7 +333,7 @@ export type Command =
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
   /** These tokens, declared here or above, stay expired (access/expiry-is-final). */
   | { readonly type: 'tokensExpired'; readonly ids: readonly string[] }
-  /** The complete list of volumes of each of these children. */
+  /** The list of volumes of each of these children. */
   | {
       readonly type: 'volumesReported';
       /** The root's time, as the leader knows it. */
@@ -341,6 +341,8 @@ export type Command =
       readonly children: readonly {
         readonly child: string;
         readonly reports: readonly VolumeReport[];
+        /** The child may have more. Entries of earlier versions never say so. */
+        readonly isPartial?: true;
       }[];
     }
   /** The configs and secrets that the parent wants the nodes here to have as files. */

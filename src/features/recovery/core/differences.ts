@@ -6,7 +6,7 @@ import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { InventoryItem } from '../../../core/model/messages/inventory.ts';
-import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { isFullList, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { changedFields, changeOf } from '../../../core/model/spec/spec-change.ts';
@@ -205,6 +205,7 @@ export function compareVolumes(
   records: readonly DataRecord[],
   reports: readonly VolumeReport[] = [],
 ): string[] {
+  if (isFullList(reports)) return []; // volumes/omitted-is-unknown
   const present = new Set(reports.map(({ id }) => id));
   const { vacated } = compareReports(records, reports);
   return records
