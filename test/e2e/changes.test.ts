@@ -93,3 +93,18 @@ test('PUT reads the intent of an application', async () => {
   const { stdout } = await fleet.cli('--context', 'root', 'audit', 'list', 'app/cafe');
   expect(stdout).toMatch(/change +application\/cafe/);
 });
+
+test('a removed member that stops slowly does not make --wait skip its site', async () => {
+  const slow = { command: ['sh', '-c', 'trap "" TERM; sleep 1d'], stopGrace: '4s' };
+  const apply = (members: Record<string, object>) => {
+    const resources = Object.entries(members).map(([name, own]) =>
+      manifestOf('Service', name, { ...PROCESS, replicas: 'per-site', ...own }),
+    );
+    return run('apply --wait', manifestOf('Application', 'bar', { resources }));
+  };
+  for (const site of ['graz', 'hof']) await fleet.cli('--context', 'root', 'delete', 'site', site);
+  expect(await apply({ till: {}, music: slow })).toMatchObject({ exitCode: 0 });
+  expect(await apply({ till: {} })).toMatchObject({ exitCode: 0 });
+  const { stdout } = await fleet.cli('--context', 'ulm', 'get', 'instances');
+  expect(stdout).not.toMatch(/^bar-music\S* +RUNNING/m);
+});

@@ -214,7 +214,11 @@ function reportRemoved(
   if (copies.length === 0 && currentVersion(service)?.outcome === 'worked')
     return { ...blank, state: 'COMPLETED' };
   const isStopping = copies.some(
-    (one) => one.leaving === null && !one.lost && canProgress(context, one, false),
+    (one) =>
+      !one.lost &&
+      (one.leaving === null
+        ? canProgress(context, one, false)
+        : context.observations.hasSession(one.child ?? '')),
   );
   const state = copies.some((one) => context.observations.isReady(one)) ? 'RUNNING' : 'STARTING';
   const report = { ...blank, state, updateFailures: 0 } as const;
