@@ -336,6 +336,20 @@ export const applyResponseSchema = z.strictObject({
   items: z.array(applyResultSchema),
   /** Only in a dry run. */
   preview: z.optional(previewSchema),
+  /**
+   * Not in a dry run: the services that the change concerns, each with its resulting release.
+   * `isRevised` means that the change has started a rollout of the service.
+   */
+  services: z.optional(
+    z.array(
+      z.strictObject({
+        name: z.string(),
+        version: z.int(),
+        revisedAtMs: z.number(),
+        isRevised: z.boolean(),
+      }),
+    ),
+  ),
 });
 export type ApplyResponse = z.output<typeof applyResponseSchema>;
 

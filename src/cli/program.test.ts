@@ -299,14 +299,9 @@ describe('changes', () => {
   });
 
   it('apply follows the updates that its config causes, and ignores concurrent updates', async () => {
-    const { spec } = serviceView();
     const updating = { revisedAtMs: 9, phase: 'UPDATING' } as const;
-    for (const name of ['own', 'other']) rig.backend.putService(serviceView({ name }));
-    rig.backend.applied = () => {
-      rig.backend.putService(serviceView({ ...updating, name: 'own' }));
-      const changed = { ...spec, env: { RELEASE: '2' } };
-      rig.backend.putService(serviceView({ ...updating, name: 'other', spec: changed }));
-    };
+    for (const name of ['own', 'other']) rig.backend.putService(serviceView({ ...updating, name }));
+    rig.backend.affected = [{ name: 'own', version: 1, revisedAtMs: 9, isRevised: true }];
     const stdin = 'apiVersion: tendril/v1\nkind: Config\nmetadata: {name: a}\nspec: {data: {A: b}}';
     const { stderr } = await rig.run('apply -f - --wait --timeout 1ms', { stdin });
     expect(stderr).toContain('Timed out: own not ready');

@@ -31,12 +31,15 @@ async function listSkipped(client: ApiClient, target: Reference): Promise<string
     throw error;
   });
   const sites = rollout ? findSkippedInRollout(rollout) : [];
-  if (sites.length > 0)
-    return sites.map(({ name, reason, state }) => `${name}: ${reason || state}`);
-  // Only the services know of single nodes, and of sites at which a person has stopped them.
+  // Only the services know of single nodes, and of where a person has stopped them.
   const services =
     target.kind === 'service'
       ? [await client.service(target.name)]
       : (await readApplication(client, target.name)).services;
-  return [...new Set(services.flatMap(({ skipped }) => skipped?.reasons ?? []))];
+  const stops = services.flatMap(({ phase, reason }) => (phase === 'STOPPED' ? reason : []));
+  const places =
+    sites.length > 0
+      ? sites.map(({ name, reason, state }) => `${name}: ${reason || state}`)
+      : services.flatMap(({ skipped }) => skipped?.reasons ?? []);
+  return [...new Set([...stops, ...places])];
 }

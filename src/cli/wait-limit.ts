@@ -18,6 +18,7 @@ export class WaitLimit {
   readonly #steps = new Set<string>();
   #progressedMs: number;
   #updateMs = 0;
+  #failedMs = Number.POSITIVE_INFINITY;
 
   constructor(timeoutMs: number | undefined, nowMs: number) {
     this.#timeoutMs = timeoutMs;
@@ -47,6 +48,11 @@ export class WaitLimit {
     return lastsMs <= maxMs;
   }
 
+  /** From the first call on, only the time for a rollback remains. */
+  seeFailure(nowMs: number): void {
+    this.#failedMs = Math.min(this.#failedMs, nowMs);
+  }
+
   #seeStep(key: string, nowMs: number): void {
     if (!this.#steps.has(key)) this.#progressedMs = nowMs;
     this.#steps.add(key);
@@ -64,6 +70,7 @@ export class WaitLimit {
   }
 
   remainingMs(nowMs: number, minimumTotalMs = 0): number {
-    return Math.max(0, this.#startedMs + Math.max(this.totalMs, minimumTotalMs) - nowMs);
+    const endMs = this.#startedMs + Math.max(this.totalMs, minimumTotalMs);
+    return Math.max(0, Math.min(endMs, this.#failedMs + AFTER_DEADLINE_MS) - nowMs);
   }
 }

@@ -191,3 +191,54 @@ test('a terminal shows a download in the bar, within its width', async () => {
   const { stderr } = await rig.run('scale web 1 --wait', options);
   expect(stderr).toMatch(/███░{9} web-1: downloading image: 40.5Mi of 80Mi;\r\nx{98}…/);
 });
+
+const WEB = `apiVersion: tendril/v1
+kind: Service
+metadata: {name: web}
+spec: {runtime: process, command: [serve]}
+`;
+
+test('--wait exits with 7 for a service that is stopped everywhere', async () => {
+  rig.backend.putService(serviceView({ phase: 'STOPPED', running: 0, reason: 'stopped by ada' }));
+  expect(await rig.run('apply -f - --wait', { stdin: WEB })).toMatchObject({
+    code: 7,
+    stderr: expect.stringContaining('service/web: stopped by ada'),
+  });
+  expect((await rig.run('apply -f - --wait --allow-skipped', { stdin: WEB })).code).toBe(0);
+});
+
+test.for([
+  [{ generation: 3 }, 'a later version'],
+  [{ generation: 1, failedUpdate: { generation: 2, reason: 'crashed' } }, 'version 2 failed'],
+] as const)('apply --wait notices what happened before its watch: %j', async ([view, text]) => {
+  rig.backend.affected = [{ name: 'web', version: 2, revisedAtMs: 5, isRevised: true }];
+  rig.backend.putService(serviceView({ ...view, wanted: 1, running: 1, revisedAtMs: 6 }));
+  rig.backend.stageInstance(instanceView());
+  const { code, stderr, stdout } = await rig.run('apply -f - --wait', { stdin: WEB });
+  expect([code !== 0, stderr]).toEqual([true, expect.stringContaining(text)]);
+  expect(stdout).not.toContain('is running');
+});
+
+test.for([true, false])('--wait reports a rollback once it has finished: %s', async (returns) => {
+  const web = { wanted: 1, running: 0, phase: 'UPDATING' } as const;
+  const failedUpdate = { generation: 2, reason: 'crashed' };
+  rig.backend.putService(serviceView({ ...web, reason: 'trying' }));
+  const { code, stderr } = await rig.run(`restart web --wait --timeout ${returns ? 60 : 3}s`, {
+    onStderr: (soFar) => {
+      if (soFar.endsWith('trying\n'))
+        rig.backend.putService(serviceView({ ...web, failedUpdate, reason: 'returning' }));
+      if (!returns || !soFar.endsWith('returning\n')) return;
+      rig.backend.stageInstance(instanceView());
+      rig.backend.putService(serviceView({ wanted: 1, running: 1, failedUpdate }));
+    },
+  });
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/returning.*version 2 failed/s)]);
+  expect(stderr.includes('not ready again yet')).toBe(!returns);
+});
+
+test('apply --wait does not warn of an earlier restart', async () => {
+  rig.backend.putService(serviceView({ wanted: 1, running: 1 }));
+  rig.backend.stageInstance(instanceView({ reason: 'the machine rebooted, restarted; no quota' }));
+  const { stderr } = await rig.run('apply -f - --wait', { stdin: WEB });
+  expect(stderr).toMatch(/^warning: web-1 on \S+: no quota\n$/);
+});

@@ -5,7 +5,13 @@
 
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
-import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
+import {
+  CodedError,
+  type ErrorCode,
+  type ErrorDetail,
+  withoutTitle,
+} from '../core/model/errors.ts';
+import type { AffectedService } from '../core/model/requests.ts';
 import type { RolloutView } from '../core/model/rollouts/view-schema.ts';
 import { isSameProgram } from '../core/model/spec/spec-change.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
@@ -62,14 +68,24 @@ export async function warningsAbout(client: ApiClient, name: string): Promise<st
 async function listWarnings(client: ApiClient, service: ServiceView): Promise<string[]> {
   const { name, phase, reason, skipped, spec } = service;
   const instances = await client.instances(name);
-  const warned = instances.filter((instance) => isReady(instance) && instance.reason !== '');
-  const lines = warned.map(({ child, id, node, reason }) => `${id} on ${node || child}: ${reason}`);
+  const lines = instances.filter(isReady).flatMap(({ child, id, node, reason }) => {
+    const warning = withoutRestarts(reason);
+    return warning ? `${id} on ${node || child}: ${warning}` : [];
+  });
   if (spec.publish.length > 0 && phase === 'RUNNING' && !skipped && reason !== '')
     lines.unshift(`service/${name}: ${reason}`);
   const unknown = (await unknownUses(client, service)).map(
     (used) => `${name} uses the service ${used}, which does not exist`,
   );
   return [...lines.slice(0, SHOWN_MAX), ...unknown];
+}
+
+/** An instance keeps the cause of its last restart, however long ago that was. */
+function withoutRestarts(reason: string): string {
+  return reason
+    .split('; ')
+    .filter((part) => !part.includes(', restarted'))
+    .join('; ');
 }
 
 /**
@@ -93,10 +109,10 @@ async function unknownUses(
 }
 
 /**
- * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
- * `rollout_halted`, `rollout_pending`, `service_failed`, or `timed_out` with the reasons if the
- * services are not ready in time, and `conflict` if a later version is ready instead. The services
- * in `removed` are expected to disappear.
+ * Waits until the services are ready at all online sites. Throws `update_failed` once a rollback
+ * has finished, `rollout_halted`, `rollout_pending`, `service_failed`, or `timed_out` with the
+ * reasons if the services are not ready in time, and `conflict` if a later version is ready
+ * instead. The services in `removed` may disappear.
  */
 export async function waitForServices(
   client: ApiClient,
@@ -158,17 +174,29 @@ async function watchUntilReady(
     const status = { ...waitingFor(openNames(), services, instances), ratio };
     return waitingForSites(rollouts.views ?? [], shell.nowMs()) ?? status;
   });
+  const { program } = client.transport;
+  const isReturning = (service: ServiceView) =>
+    service.halted
+      ? service.halted.includes('rolled back') && instancesOf(service.name, instances).some(isDown)
+      : !!service.failedUpdate && !service.hasGivenUp && remainingMs(service.name) > 0;
+  let failure: CodedError | undefined;
   let arriving = messages.next();
   try {
     for (;;) {
+      const views = names.flatMap((name) => services.get(name) ?? []);
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
-      if (synced) throwIfFailed(names, services, atStart, client.transport.program);
-      if (synced && openMs.length === 0) return throwSuperseded(names, services, atStart);
-      if (synced) rollouts.check(unready(names, services));
-      if (synced) progress.changed();
+      if (synced) failure ??= findFailure(views, atStart, program);
+      if (failure) limit.seeFailure(performance.now());
       const leftMs = limit.remainingMs(performance.now(), synced ? 0 : FIRST_SYNC_MS);
-      if (leftMs === 0)
-        throw timedOut(openNames(), services, instances, limit.totalMs, client.transport.program);
+      const returning = failure ? views.filter(isReturning) : [];
+      if (failure && (returning.length === 0 || leftMs === 0))
+        throw withUnready(failure, returning, instances);
+      const isDone = synced && !failure && openMs.length === 0;
+      if (isDone && (leftMs === 0 || !(await rollouts.hasArrivingSites(views))))
+        return throwSuperseded(names, services, atStart);
+      if (synced) rollouts.check(failure ? [] : unready(names, services));
+      if (synced) progress.changed();
+      if (leftMs === 0) throw timedOut(openNames(), services, instances, limit.totalMs, program);
       const next = await orDue(arriving, Math.min(leftMs, ROLLOUT_POLL_MS, ...openMs));
       if (next === 'due') continue;
       arriving = messages.next();
@@ -201,23 +229,80 @@ function unready(names: readonly string[], services: ReadonlyMap<string, Service
   return names.flatMap((name) => services.get(name) ?? []).filter((service) => !runs(service));
 }
 
-/**
- * Throws if the service has rolled back to an earlier version, because it will then never reach the
- * requested state.
- */
-function throwFailedUpdate(
-  names: readonly string[],
-  services: ReadonlyMap<string, ServiceView>,
+/** Why waiting longer cannot bring one of the services to the requested state, if that is so. */
+function findFailure(
+  views: readonly ServiceView[],
   atStart: ReadonlyMap<string, ServiceView>,
-): void {
-  const details = names.flatMap((name) => {
-    const failed = services.get(name)?.failedUpdate;
-    if (!failed || failed.generation === atStart.get(name)?.failedUpdate?.generation) return [];
-    const message = `version ${failed.generation} failed: ${failed.reason}`;
-    return [{ field: `service/${name}`, message }];
+  program: string,
+): CodedError | undefined {
+  const isNew = ({ failedUpdate, name }: ServiceView) =>
+    failedUpdate?.generation !== atStart.get(name)?.failedUpdate?.generation;
+  const halted = views.find((one) => one.halted);
+  return (
+    collectError('update_failed', views.filter(isNew), describeFailedUpdate) ??
+    collectError('rollout_halted', views, (one) => one.halted, halted && hintAt(halted, program)) ??
+    collectError('service_failed', views, (one) => (one.hasGivenUp ? one.reason : undefined))
+  );
+}
+
+function describeFailedUpdate({ failedUpdate: failed }: ServiceView): string | undefined {
+  return failed ? `version ${failed.generation} failed: ${failed.reason}` : undefined;
+}
+
+/** The members of an application share its verdict, so a healthy one must not get the blame. */
+function collectError(
+  code: ErrorCode,
+  views: readonly ServiceView[],
+  describe: (view: ServiceView) => string | undefined,
+  hint?: string,
+): CodedError | undefined {
+  const all = views.flatMap((view) => {
+    const { application, name } = view;
+    const isShared = application && code !== 'service_failed';
+    const field = isShared ? `application/${application}` : `service/${name}`;
+    const message = describe(view);
+    return message === undefined ? [] : { field, message };
   });
-  const [first] = details;
-  if (first) throw new CodedError('update_failed', first.field, details);
+  // The longest message is that of a healthy member, which names the member that has failed.
+  const byLength = all.sort((a, b) => a.message.length - b.message.length);
+  const details = [...new Map(byLength.map((one) => [one.field, one])).values()];
+  const what = details[0]?.field;
+  if (what === undefined) return undefined;
+  return hint ? new HintedError(code, what, details, hint) : new CodedError(code, what, details);
+}
+
+function withUnready(
+  failure: CodedError,
+  returning: readonly ServiceView[],
+  instances: ReadonlyMap<string, InstanceView>,
+): CodedError {
+  const { code, details, hint, message } = failure;
+  const more = returning.map((one) => ({
+    field: 'not ready again yet',
+    message: outline(one, instances, undefined),
+  }));
+  return new HintedError(code, withoutTitle(code, message), [...details, ...more], hint);
+}
+
+/** Covers what has happened between the change and the start of a watch. */
+export async function throwIfReplaced(
+  client: ApiClient,
+  affected: ReadonlyMap<string, AffectedService>,
+): Promise<void> {
+  const revised = (affected.size > 0 ? await client.services() : []).filter(
+    ({ name, revisedAtMs = 0 }) => (affected.get(name)?.revisedAtMs ?? revisedAtMs) !== revisedAtMs,
+  );
+  const failure = collectError('update_failed', revised, describeFailedUpdate);
+  if (failure) throw failure;
+  for (const { generation, name } of revised) {
+    const { isRevised, version } = affected.get(name) ?? {};
+    if (isRevised && version !== generation) throw superseded(name);
+  }
+}
+
+function superseded(name: string): CodedError {
+  const what = `a later version of service/${name} replaced this one during the wait`;
+  return new HintedError('conflict', what, [], `See its versions: tendril history ${name}`);
 }
 
 /** A release must not count as successful because a later one has become ready in its place. */
@@ -231,43 +316,21 @@ function throwSuperseded(
     if (!first || !last || runs(first) || first.generation === last.generation) continue;
     if (last.isHeld) continue; // its spec is that of the release that waits
     if (isSameProgram(first.spec, last.spec)) continue; // a restart, or other values
-    const what = `a later version of service/${name} replaced this one during the wait`;
-    throw new HintedError('conflict', what, [], `See its versions: tendril history ${name}`);
+    throw superseded(name);
   }
 }
 
-function throwHalted(
-  names: readonly string[],
-  services: ReadonlyMap<string, ServiceView>,
-  program: string,
-): void {
-  const details = names.flatMap((name) => {
-    const message = services.get(name)?.halted;
-    return message ? { field: `service/${name}`, message } : [];
-  });
-  const first = names.map((name) => services.get(name)).find((one) => one?.halted);
-  if (!first) return;
-  const target = first.application ? `app/${first.application}` : `service/${first.name}`;
-  const { owner, rollbackTo } = first;
-  const steps = [
+/** The ways out of a halt. */
+function hintAt({ application, name, owner, rollbackTo }: ServiceView, program: string): string {
+  const target = application ? `app/${application}` : `service/${name}`;
+  // Only the orchestrator that declares a service has its rollout.
+  if (owner !== 'user') return `See its versions: ${program} history ${target}`;
+  return [
     'Apply a corrected version, or run one of these:',
     `${program} rollout status ${target}   # see each site`,
     ...(rollbackTo ? [`${program} rollback ${target} --to ${rollbackTo}  # return all sites`] : []),
     `${program} rollout resume ${target}   # continue despite the failures`,
-  ];
-  // Only the orchestrator that declares a service has its rollout.
-  const hint =
-    owner === 'user' ? steps.join('\n    ') : `See its versions: ${program} history ${target}`;
-  throw new HintedError('rollout_halted', `service/${first.name}`, details, hint);
-}
-
-function throwGivenUp(names: readonly string[], services: ReadonlyMap<string, ServiceView>): void {
-  const details = names.flatMap((name) => {
-    const service = services.get(name);
-    return service?.hasGivenUp ? [{ field: `service/${name}`, message: service.reason }] : [];
-  });
-  const [first] = details;
-  if (first) throw new CodedError('service_failed', first.field, details);
+  ].join('\n    ');
 }
 
 function runs(service: ServiceView | undefined): boolean {
@@ -480,6 +543,10 @@ function isReady({ ready, state }: InstanceView): boolean {
   return ready && (state === 'RUNNING' || state === 'COMPLETED');
 }
 
+function isDown(instance: InstanceView): boolean {
+  return !isReady(instance) && instance.state !== 'LOST' && instance.state !== 'STOPPED';
+}
+
 function stateOf({ ready, state }: InstanceView): string {
   return state === 'RUNNING' && !ready ? 'not ready' : state;
 }
@@ -494,16 +561,4 @@ function instancesOf(
 function set<V>(map: Map<string, V>, name: string, view: V | null): void {
   if (view === null) map.delete(name);
   else map.set(name, view);
-}
-
-/** Throws if waiting longer cannot help one of the services. */
-function throwIfFailed(
-  names: readonly string[],
-  services: ReadonlyMap<string, ServiceView>,
-  atStart: ReadonlyMap<string, ServiceView>,
-  program: string,
-): void {
-  throwFailedUpdate(names, services, atStart);
-  throwHalted(names, services, program);
-  throwGivenUp(names, services);
 }

@@ -23,6 +23,11 @@ test('sites/wanted-without-instance: a site that cannot run the application is n
   });
   expect(fleet.view.reason).toBe('1 of 2 sites run this version');
   expect(skippedIn(fleet)).toEqual(['small skipped']);
+  expect(fleet.application).toMatchObject({
+    phase: 'DEGRADED',
+    reason: expect.stringMatching(/^small: .*memory/),
+    sites: { ready: 1, wanted: 2 },
+  });
 
   fleet.common = {};
   await fleet.release('2', 30);
@@ -117,3 +122,84 @@ test('an outage is no longer listed once the site is back, although its alert wa
   await fleet.world.until(() => siteOf(fleet, 'a').state === 'online', 120_000, 'a is back');
   expect(haveEnded()).toEqual([true]);
 });
+
+test('a declared site that has not joined lacks the release, if the release selects it', async () => {
+  const fleet = await WaveFleet.start(['a', 'south/b'], {});
+  for (const path of ['new', 'south/new']) await fleet.declare(path);
+  await fleet.run(3);
+  expect(skippedIn(fleet)).toEqual(['new offline', 'south/new offline']);
+  expect(fleet.site('new')?.reason).toBe('the site has not joined');
+  expect(fleet.view).toMatchObject({ state: 'complete', reason: '2 of 4 sites run this version' });
+  expect(fleet.application).toMatchObject({ phase: 'RUNNING', sites: { ready: 2, wanted: 4 } });
+  fleet.common = { placement: { site: 'south' } };
+  await fleet.release('2', 30);
+  expect(skippedIn(fleet)).toEqual(['south/new offline']);
+});
+
+test('sites that are pinned to the wanted release run it', async () => {
+  const fleet = await WaveFleet.start(['a', 'b'], {});
+  await fleet.release('2', 30);
+  for (const site of ['a', 'b']) await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 });
+  expect(fleet.view.reason).toBe('0 of 2 sites run this version');
+  await fleet.send({ type: 'rollbackApplication', name: 'shop' });
+  expect(fleet.view).toMatchObject({ version: 1, reason: '2 of 2 sites run this version' });
+  expect(skippedIn(fleet)).toEqual([]);
+});
+
+test('a removed member still runs at a pinned site', async () => {
+  const fleet = await WaveFleet.start(['a', 'b'], {});
+  await fleet.send({ type: 'pinSite', ...SHOP, site: 'b', version: 1 }, 3);
+  await fleet.release('2', 30, ['db']);
+  expect(fleet.services[1]).toMatchObject({
+    phase: 'RUNNING',
+    reason: expect.stringMatching(/but b is pinned$/),
+  });
+  expect(fleet.application.phase).toBe('RUNNING');
+});
+
+test('a failure blames no healthy member, and its alert is not listed after the fix', async () => {
+  const fleet = await WaveFleet.start(['a'], {});
+  await fleet.release({ db: '2', till: 'bad' }, 60);
+  const haveEnded = () => new Set(alertsOf(fleet).map((one) => hasCauseEnded(one, fleet.context)));
+  expect(haveEnded()).toEqual(new Set([false]));
+  await fleet.release('3', 15);
+  expect(haveEnded()).toEqual(new Set([true]));
+
+  fleet.common = { rollout: { waves: [{ name: 'all' }] } };
+  await fleet.release({ db: '4', till: 'bad' }, 40);
+  for (const { reason } of [fleet.application, siteOf(fleet, 'a')]) {
+    expect(reason).toContain('shop-till');
+    expect(reason).not.toMatch(/^shop-db: /);
+  }
+}, 60_000);
+
+test('a site that lacks a value is skipped at once, and named once', async () => {
+  for (const paths of [['a'], ['a', 'b']]) {
+    const fleet = await WaveFleet.start(paths, {});
+    for (const path of paths) await fleet.declare(path, { values: { VAT: '19' } });
+    fleet.common = { env: { VAT: `\${site.values.VAT}` } };
+    await fleet.release('2', 30);
+    await fleet.declare('a');
+    await fleet.run(8);
+    expect(fleet.services.map(({ skipped }) => skipped?.count)).toEqual([1, 1]);
+    expect(fleet.site('a')).toMatchObject({
+      state: 'skipped',
+      reason: expect.stringMatching(/^lacks/),
+    });
+  }
+}, 60_000);
+
+test('the root shows the failure of a release that it has replaced before the verdict', async () => {
+  const fleet = await WaveFleet.start(['a'], {});
+  fleet.common = { update: { provenAfter: '2s', deadline: '20s', maxFailures: 4 } };
+  await fleet.release({ db: '1', till: 'bad' }, 2);
+  fleet.cutOff('a');
+  await fleet.release('3', 60);
+  fleet.reconnect('a');
+  await fleet.run(90);
+  expect(fleet.running()).toBe('a:33');
+  expect(fleet.application.versions.slice(1)).toMatchObject([
+    { version: 2, outcome: 'failed', reason: expect.stringMatching(/^a: shop-till/) },
+    { version: 3, outcome: 'worked' },
+  ]);
+}, 60_000);

@@ -1,7 +1,7 @@
 /** The resources of one request, as one change that is previewed or applied. */
 import type { UserBackend } from '../../api/access/user-backend.ts';
 import { errorBody, refusalError } from '../../api/errors.ts';
-import type { ApplyResult } from '../../api/schemas.ts';
+import type { ApplyResponse, ApplyResult } from '../../api/schemas.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
@@ -43,7 +43,7 @@ export class ResourceFile {
     );
   }
 
-  async apply(basis?: string, idempotencyKey?: string): Promise<{ items: ApplyResult[] }> {
+  async apply(basis?: string, idempotencyKey?: string): Promise<ApplyResponse> {
     const members = new Map(this.#groups.flat().map((one) => [one, this.#compareMembers(one)]));
     const query = { ...this.#query(), basis };
     if (query.parts.length === 0) return { items: [] };
@@ -52,7 +52,10 @@ export class ResourceFile {
       throw refusalError(answer.error);
     const results = (answer.ok && answer.value.results) || query.parts.map(() => answer);
     if (results.every(({ ok }) => ok)) await this.#backend.finishApply(this.#groups.flat());
-    return { items: this.#itemsOf(results, (one) => ({ members: members.get(one) })) };
+    const services = (answer.ok ? answer.value.services : undefined)?.filter(({ name }) =>
+      this.#backend.may('services.read', scopeOfName(name)),
+    );
+    return { items: this.#itemsOf(results, (one) => ({ members: members.get(one) })), services };
   }
 
   async preview(): Promise<{ items: ApplyResult[]; preview: ChangePreview }> {

@@ -19,6 +19,7 @@ import {
   type RequestCheckerComponents,
 } from '../../drivers/orchestrator/request-checker.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
+import { withAffected } from '../core/affected.ts';
 import { answerOf, basisOf, NOT_TRIED } from '../core/apply-change.ts';
 import type { ChangeQuery, PreviewedChange } from '../core/change.ts';
 import { describeHarm, isAccepted, refuseHarms } from '../core/consent.ts';
@@ -66,6 +67,7 @@ export class ChangeChecker {
     query: ChangeQuery,
     propose: (request: ClientRequest, part?: number) => Promise<RequestResult>,
   ): Promise<RequestResult> {
+    const startedMs = this.#components.clock.nowMs();
     const trial = await this.#try(query, false);
     if (!trial.results.every(({ ok }) => ok)) return answerOf(trial.results);
     const harms = this.#findHarms(trial);
@@ -78,7 +80,7 @@ export class ChangeChecker {
         return refuseRequest('changed_since_preview', '');
       const results: RequestResult[] = [];
       for (const [at, part] of parts.entries()) results.push(await propose(part, at));
-      return answerOf(results);
+      return withAffected(answerOf(results), trial.core.state, trial.services, startedMs);
     }
     // The log cannot see placements, so it may find other harms in place of an accepted stop.
     const logged = harms.length > 0 ? findHarms(state, trial.change, null) : [];

@@ -4,9 +4,8 @@ import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
 import { showEffects, showHarms } from '../../changes/cli/show-preview.ts';
 import type { ChangePreview } from '../../changes/core/schema.ts';
-import { isEqual } from '../../core/base/equal.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
-import type { ServiceView } from '../../core/model/views/views.ts';
+import type { AffectedService } from '../../core/model/requests.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient } from '../connect.ts';
@@ -99,19 +98,16 @@ export async function applyAndWait(
     const inner = apply;
     apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
   }
-  // A changed config, secret or value also updates the services that use it.
-  const hasInputs = resources.some(({ kind }) => kind !== 'Service');
-  const before =
-    (flags.wait || flags.now) && !flags.dryRun && hasInputs ? await readVersions(client) : null;
-  const { items: results, preview } = await apply();
+  const { items: results, preview, services = [] } = await apply();
   report(shell, results, preview, flags);
   refuse(results, manifests);
-  if (flags.now && !flags.dryRun) await expedite(context, results, before);
   if (flags.dryRun) return;
+  const affected = new Map(services.map((one) => [one.name, one]));
+  if (flags.now) await expedite(context, results, affected);
   const namesOf = (wanted: string) =>
     results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
   const awaited = flags.wait
-    ? await waitUntilApplied(context, { before, hooked, namesOf }, flags)
+    ? await waitUntilApplied(context, { affected, hooked, namesOf }, flags)
     : [];
   const programs = [...namesOf('Application'), ...namesOf('Service')];
   if (programs.length > 0) {
@@ -124,7 +120,7 @@ export async function applyAndWait(
 }
 
 interface AppliedResources {
-  readonly before: ReadonlyMap<string, ServiceView> | null;
+  readonly affected: ReadonlyMap<string, AffectedService>;
   readonly hooked: Awaited<ReturnType<typeof withHooks>>;
   readonly namesOf: (kind: string) => string[];
 }
@@ -132,40 +128,56 @@ interface AppliedResources {
 /** Returns the applications and services that it has waited for. */
 async function waitUntilApplied(
   context: HookContext,
-  { before, hooked, namesOf }: AppliedResources,
+  { affected, hooked, namesOf }: AppliedResources,
   flags: ApplyFlags,
 ): Promise<Reference[]> {
   const { client, shell } = context;
-  for (const { hooks, kind } of hooked) {
-    const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
-    if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
-  }
-  const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
-  const updated = before ? await findUpdated(client, before, namesOf('Application')) : [];
-  const names = [...new Set([...namesOf('Service'), ...updated])];
-  if (names.length > 0) await waitForServices(client, shell, names, flags.timeout);
+  const { runningMessage, throwIfReplaced, waitForServices, warningsAbout } = await import(
+    '../wait-running.ts'
+  );
+  const lines: string[] = [];
+  for (const { hooks, kind } of hooked)
+    lines.push(...((await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? []));
+  const applications = namesOf('Application');
+  const atSites = await listReleasesAt(client, namesOf('Site'));
+  const others = (await unlessForbidden(client.services(), [])).filter(
+    ({ application, name, phase }) =>
+      !applications.includes(application ?? '') &&
+      phase !== 'TERMINATED' &&
+      (affected.has(name) || atSites.has(application ? `Application/${application}` : name)),
+  );
+  const names = [...new Set([...namesOf('Service'), ...others.map(({ name }) => name)])];
+  const members = others.flatMap(({ application, name }) => (application ? name : []));
+  if (names.length > 0) await waitForServices(client, shell, names, flags.timeout, members);
+  await throwIfReplaced(client, affected);
   for (const name of names) shell.stderr.write(await warningsAbout(client, name));
-  if (flags.output === 'text')
-    for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
-  const applications = [
-    ...namesOf('Application'),
-    ...names.flatMap((name) => before?.get(name)?.application ?? []),
-  ];
+  for (const name of names) lines.push(await runningMessage(client, name));
+  if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
+  const owners = new Set([...applications, ...others.flatMap((one) => one.application ?? [])]);
   return [
-    ...[...new Set(applications)].map((name) => ({ kind: 'application', name })),
-    ...names.flatMap((name) => (before?.get(name)?.application ? [] : { kind: 'service', name })),
+    ...[...owners].map((name) => ({ kind: 'application', name })),
+    ...names.flatMap((name) => (members.includes(name) ? [] : { kind: 'service', name })),
   ];
+}
+
+/** What these sites should run, as `Application/NAME` or as the name of a service. */
+async function listReleasesAt(client: ApiClient, paths: readonly string[]): Promise<Set<string>> {
+  if (paths.length === 0) return new Set();
+  const { readSites } = await import('../../services/sites/cli/status-table.ts');
+  const releases = (await readSites(client))
+    .filter(({ name }) => paths.includes(name))
+    .flatMap((site) => site.releases);
+  return new Set(releases.map(({ kind, name }) => (kind === 'Service' ? name : `${kind}/${name}`)));
 }
 
 /** Lets the applied programs, and those that use an applied input, skip maintenance windows. */
 async function expedite(
   { client, shell }: HookContext,
   results: readonly ApplyResult[],
-  before: ReadonlyMap<string, ServiceView> | null,
+  affected: AppliedResources['affected'],
 ): Promise<void> {
   const { steerRollout } = await import('../../services/waves/cli/rollout-client.ts');
   const applied = results.filter(({ kind }) => kind === 'Service' || kind === 'Application');
-  const hasInputs = before && applied.length < results.length;
   for (const result of applied) {
     const { kind, name } = result;
     const { effect } = await steerRollout(client, { kind: kind.toLowerCase(), name }, 'expedite');
@@ -173,34 +185,8 @@ async function expedite(
     if (effect !== 'unchanged' && result.effect === 'unchanged')
       shell.stderr.write(`the rollout of ${referenceTo(result)} is now urgent\n`);
   }
-  for (const name of hasInputs ? await findUpdated(client, before, []) : [])
-    await steerRollout(client, { kind: 'service', name }, 'expedite');
-}
-
-/** The current version of each service that the user may read. */
-async function readVersions(client: ApiClient): Promise<ReadonlyMap<string, ServiceView>> {
-  const services = await unlessForbidden(client.services(), []);
-  return new Map(services.map((service) => [service.name, service]));
-}
-
-/**
- * The services to which an input has given a new version, except the members of these applications.
- * A service with another spec was updated by someone else, for example by a Git source.
- */
-async function findUpdated(
-  client: ApiClient,
-  before: ReadonlyMap<string, ServiceView>,
-  applications: readonly string[],
-) {
-  const services = await unlessForbidden(client.services(), []);
-  return services
-    .filter(({ application = '' }) => !applications.includes(application))
-    .flatMap(({ name, revisedAtMs, spec }) => {
-      const earlier = before.get(name);
-      return earlier && revisedAtMs !== earlier.revisedAtMs && isEqual(spec, earlier.spec)
-        ? name
-        : [];
-    });
+  for (const { isRevised, name } of applied.length < results.length ? affected.values() : [])
+    if (isRevised) await steerRollout(client, { kind: 'service', name }, 'expedite');
 }
 
 /** Groups the manifests by kind, and loads the hooks of each kind that occurs. */

@@ -24,7 +24,7 @@ export async function applyAll(
   client: ApplyClient,
   resources: readonly Resource[],
   { basis, dryRun }: ApplyOptions,
-): Promise<{ readonly items: ApplyResult[]; readonly preview: ChangePreview }> {
+): Promise<ApplyResponse & { readonly preview: ChangePreview }> {
   const responses: ApplyResponse[] = [];
   for (const [at, batch] of splitIntoRequests(resources).entries()) {
     const response = await client.applyFile(batch, { dryRun, basis: basis?.split('.')[at] });
@@ -37,7 +37,8 @@ export async function applyAll(
     harms: previews.flatMap(({ harms }) => harms),
     basis: previews.map((one) => one.basis).join('.'),
   };
-  return { items: responses.flatMap(({ items }) => items), preview };
+  const services = responses.flatMap((one) => one.services ?? []);
+  return { items: responses.flatMap(({ items }) => items), preview, services };
 }
 
 /** Dependencies come first, even if they end up in an earlier request. */

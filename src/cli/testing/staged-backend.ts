@@ -1,6 +1,8 @@
 /** A backend with views that the test sets. MemoryBackend handles its writes. */
 import { MemoryBackend } from '../../api/testing/memory-backend.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ChangeQuery } from '../../changes/core/change.ts';
+import { ok } from '../../core/base/result.ts';
+import type { AffectedService, ClientRequest } from '../../core/model/requests.ts';
 import type {
   ChildView,
   EventView,
@@ -18,6 +20,8 @@ export class StagedBackend extends MemoryBackend {
   readonly stagedEvents: EventView[] = [];
   /** Called after a request is applied, before it is answered. */
   applied: () => void = () => {};
+  /** The services that the response to a change names. */
+  affected: readonly AffectedService[] = [];
   readonly #stagedListeners = new Set<(change: ViewChange) => void>();
 
   override services = () => [...this.stagedServices.values()];
@@ -45,6 +49,11 @@ export class StagedBackend extends MemoryBackend {
     const outcome = super.submit(request, idempotencyKey);
     this.applied();
     return outcome;
+  }
+
+  override async submitChange(query: ChangeQuery, key?: string) {
+    const outcome = await super.submitChange(query, key);
+    return outcome.ok ? ok({ ...outcome.value, services: this.affected }) : outcome;
   }
 
   putService(view: ServiceView): void {

@@ -489,6 +489,11 @@ export class CodedError extends Error {
   }
 }
 
+/** Whether the reason of an instance says that a person has to decide about its data. */
+export function awaitsData(reason: string): boolean {
+  return reason.includes(ERRORS.volume_missing.message) || reason.includes('volume accept-loss');
+}
+
 /**
  * Strips the title from an error that is sent over a connection, because the receiver's
  * `CodedError` adds it again.

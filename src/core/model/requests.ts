@@ -221,4 +221,15 @@ export interface RequestOutcome {
   readonly results?: readonly Result<RequestOutcome, RequestRefusal>[];
   /** The resulting version of an application, and when that application was created. */
   readonly application?: { readonly version: number; readonly createdAtMs: number };
+  /** For a change: the services that it concerns, also through their configs, secrets or values. */
+  readonly services?: readonly AffectedService[];
+}
+
+export interface AffectedService {
+  readonly name: string;
+  /** The service's release after the change. */
+  readonly version: number;
+  readonly revisedAtMs: number;
+  /** Whether the change has started a rollout of the service. */
+  readonly isRevised: boolean;
 }

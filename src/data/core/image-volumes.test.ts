@@ -81,7 +81,7 @@ test('a lost node is waited for', () => {
   expect(instancesOf(site)).toHaveLength(1);
   expect(site.view('db-1')).toMatchObject({
     isBound: true,
-    reason: expect.stringContaining('waiting for n1, which has its volume image-volumes'),
+    reason: expect.stringContaining("waiting for n1, which has its image's data"),
   });
 });
 

@@ -277,7 +277,7 @@ export function describeVolumes(spec: ServiceSpec): string {
   const names = spec.volumes.map(({ name, owner }) => (owner ? `${owner}/${name}` : name));
   if (names.length > 0) return list('volume', [...new Set(names)]);
   const [folder] = hostFoldersOf(spec).toSorted((a, b) => +b.isWritable - +a.isWritable);
-  return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
+  return folder ? `folder ${folder.path}` : "image's data";
 }
 
 /**

@@ -1,11 +1,12 @@
 /** What users see of a history: releases, rollbacks, restarts and changes of settings. */
 
 import type { HistoryRow } from '../../core/model/views/history-row.ts';
-import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import { isSwitching } from '../../services/maintenance/core/switches.ts';
 import { entriesOf, type Generations, type HistoryEntry, servicesOf } from './history.ts';
 import { findHaltOf, hasOpenVersions } from './revisions.ts';
 import { chooseRollback, findRejected } from './rollback-targets.ts';
+import { findFailureAtSites } from './running.ts';
 
 export interface ListedRevision {
   readonly version: number;
@@ -21,10 +22,11 @@ export interface ListedRevision {
  * return to programs that have worked before gets.
  */
 export function listHistory(
-  state: OrchestratorState,
+  context: ViewContext,
   subject: string,
   isServing: boolean,
 ): ListedRevision[] {
+  const { state } = context;
   const entries = entriesOf(state, subject);
   const halt = findHaltOf(state, subject);
   const rejected = findRejected(entries);
@@ -38,7 +40,11 @@ export function listHistory(
       const cause = revision.cause === 'failure' && author ? 'rollback' : revision.cause;
       const isExplained = revision.cause !== 'failure' || revision.outcome === 'failed';
       const stored = isExplained ? revision.reason : undefined;
-      const reason = stored ?? (revision === entries.at(-1) ? halt : undefined);
+      const isUnjudged = revision === entry && cause === 'apply' && entry.outcome === 'open';
+      const reason =
+        stored ??
+        (revision === entries.at(-1) ? halt : undefined) ??
+        (isUnjudged ? findFailureAtSites(context, subject, version) : undefined);
       const outcome = reason === undefined ? revision.outcome : 'failed';
       const isReturn = cause === 'rollback' || cause === 'failure';
       const sameAs = isReturn ? (revision === entry && entry.sameAs) || version : undefined;

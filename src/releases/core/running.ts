@@ -4,6 +4,7 @@ import type { InstanceRecord, ServiceRecord } from '../../core/orchestrator/stat
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import { SiteIndex } from '../../services/sites/core/site-index.ts';
 import { pathOfChild } from '../../services/values/core/child-specs.ts';
+import { servicesOf } from './history.ts';
 import { releaseOfInstance } from './numbers.ts';
 
 /** For an instance on a cluster, this is what the cluster has reported last, if anything. */
@@ -58,6 +59,20 @@ export function releaseAtSite(
       : listedReleases(path, services, context);
   const known = releases.filter((one) => typeof one === 'number');
   return known.length > 0 && known.length === releases.length ? Math.min(...known) : null;
+}
+
+/** Why a release has failed at a site after a later one had replaced it here. */
+export function findFailureAtSites(
+  { local, state }: ViewContext,
+  subject: string,
+  release: number,
+) {
+  const keys = new Set(servicesOf(state, subject).map(({ key }) => key));
+  for (const [path, { overview }] of local(SiteIndex).statuses())
+    for (const { failure, level, name } of overview.services)
+      if (failure?.release === release && keys.has(name) && level === path.split('/').length)
+        return `${path}: ${failure.reason}`;
+  return undefined;
 }
 
 /** The releases in the site's last overview. A member that is only staged there is left out. */

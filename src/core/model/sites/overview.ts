@@ -33,6 +33,8 @@ const overviewServiceSchema = z.strictObject({
   wanted: count,
   reason,
   hold: z.optional(updateHoldSchema),
+  /** The last release that has failed here, if a later one has replaced it. */
+  failure: z.optional(z.strictObject({ release: count, reason })),
 });
 export type OverviewService = z.output<typeof overviewServiceSchema>;
 

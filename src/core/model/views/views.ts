@@ -72,7 +72,7 @@ export const serviceViewSchema = z.strictObject({
   stop: z.optional(z.string()),
   /** Which sites went offline during their switch, and how to continue without them. */
   silence: z.optional(z.string()),
-  /** Why the rollout waits for `tendril rollout promote` or `resume`. */
+  /** What a person has to do: promote or resume the rollout, or decide about data. */
   awaits: z.optional(z.string()),
   /** Whether the service's update is waiting for `tendril rollout promote`. */
   isCanaryReady: z.boolean(),

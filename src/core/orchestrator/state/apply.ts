@@ -4,6 +4,7 @@
  * holds is skipped.
  */
 
+import { withAffected } from '../../../changes/core/affected.ts';
 import { applyChange } from '../../../changes/core/apply-change.ts';
 import { recordVolumes } from '../../../data/core/reports.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
@@ -159,8 +160,8 @@ function answerRequest(
   changes: Changes,
 ): RequestResult {
   const { audit, request, rights } = command;
-  if (request.type === 'applyChange')
-    return applyChange(state, request, (to, part) => {
+  if (request.type === 'applyChange') {
+    const result = applyChange(state, request, (to, part) => {
       const own = { ...command, request: part, idempotencyKey: undefined };
       const applied = apply(to, { command: own, atMs });
       const answer = must(applied.answer, 'an answer');
@@ -170,6 +171,9 @@ function answerRequest(
         noteRequest(state, part, command.idempotencyKey);
       return answer;
     });
+    const keys = changes.nested.map(({ changedServices }) => changedServices);
+    return withAffected(result, state, keys, atMs);
+  }
   noteDate(state, atMs);
   const run = () => {
     const refusal = rights && refuseBeyondRights(state, rights, request);

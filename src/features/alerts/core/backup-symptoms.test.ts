@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { ReportedBackup } from '../../../core/model/messages/volume-ids.ts';
 import { type TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { volumeViews } from '../../../data/core/volume-requests.ts';
+import { siteView } from '../../../services/sites/core/site-views.ts';
 import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { AlertTable } from './alerts.ts';
 import { activeAlertOf } from './problems.ts';
@@ -137,4 +138,17 @@ test('data whose node says nothing about backups is not pending forever', () => 
   root.nowMs += 31 * 60 * MINUTE_MS;
   tree.pass(3 * MINUTE_MS);
   expect(alertsOf(root)).toEqual(['application db has unprotected data at ulm']);
+});
+
+test.each(['ulm', 'south/ulm'])('the view of %s has the time of its last backup', (path) => {
+  const { backUp, report, root } = shop(path);
+  const lastBackupMs = () =>
+    siteView(path, root.core.viewContext(root.nowMs))?.releases.map((one) => one.lastBackupMs);
+  report({});
+  expect(lastBackupMs()).toEqual([null]);
+  const atMs = root.nowMs;
+  backUp(atMs);
+  expect(lastBackupMs()).toEqual([atMs]);
+  report({ exemption: 'none' });
+  expect(lastBackupMs()).toEqual([undefined]);
 });

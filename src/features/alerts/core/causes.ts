@@ -4,45 +4,43 @@
  */
 
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { isServiceReady } from '../../../services/sites/core/site-health.ts';
+import { healthOfService, isServiceReady } from '../../../services/sites/core/site-health.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import { entriesAt, SiteReleases } from '../../../services/sites/core/site-releases.ts';
+import { rolloutOf } from '../../../services/waves/core/records.ts';
 import { OWN_SOURCE, type Problem, type ProblemSubject } from './problems.ts';
-
-export const CRASH_LOOP = 'crash-looping';
-
-type CauseContext = Pick<ViewContext, 'local' | 'observations' | 'state'>;
+import { CRASH_LOOP, findFailedUpdate } from './symptoms.ts';
 
 /** Whether a service that was declared here should serve at the site, and is not known to. */
 export function isDownAt(
   { level, name, type }: ProblemSubject,
   site: string,
-  context: CauseContext,
+  context: ViewContext,
 ): boolean {
-  if (type !== 'ServiceDown' || level !== 0) return false;
+  const service = context.state.services.get(name);
+  const rollout = service && rolloutOf(context.state, service);
+  if (type !== 'ServiceDown' || level !== 0 || !rollout) return false;
   const status = context.local(SiteIndex).statusOf(site);
-  const depth = site.split('/').length;
-  const entry = status?.overview.services.find((one) => one.name === name && one.level === depth);
+  const entry = entriesAt(site, status).find((one) => one.name === name);
   if (entry) return !entry.state.startsWith('STOP') && !isServiceReady(entry);
-  const { counts, services = [] } = status?.overview ?? {};
-  if (services.length < (counts?.services ?? 0)) return false; // the list has the worst ones
-  return context.state.instancesOn(site).some((one) => one.service === name && !one.leaving);
+  const [release] = new SiteReleases(context, [rollout]).at(site, status);
+  return release?.running === null && release.state !== 'unknown';
 }
 
-export function hasCauseEnded(problem: Problem, context: CauseContext): boolean {
+export function hasCauseEnded(problem: Problem, context: ViewContext): boolean {
   const { level, name, reason, sources, type } = problem;
+  if (level !== 0) return false;
   if (type === 'SiteOffline' || type === 'NodeOffline')
-    return level === 0 && context.observations.hasSession(name);
+    return context.observations.hasSession(name);
   // A program that keeps crashing is ready between its crashes.
-  if (type !== 'ServiceDown' || level !== 0 || reason.startsWith(CRASH_LOOP)) return false;
+  const isDown = type === 'ServiceDown' && !reason.startsWith(CRASH_LOOP);
+  const service = context.state.services.get(name);
+  if (!service || !(isDown || type === 'UpdateFailed')) return false;
   return sources.every((site) => {
-    const status = site !== OWN_SOURCE && context.local(SiteIndex).statusOf(site);
-    const isHealthy = (one: { name: string; state: string }) =>
-      one.name !== name || one.state === 'RUNNING';
-    return (
-      status &&
-      status.contact === 'online' &&
-      !isDownAt(problem, site, context) &&
-      status.overview.services.every(isHealthy)
-    );
+    if (site === OWN_SOURCE) return !isDown && !findFailedUpdate(service, false, context);
+    const status = context.local(SiteIndex).statusOf(site);
+    const entry = entriesAt(site, status).find((one) => one.name === name);
+    if (status?.contact !== 'online') return false;
+    return entry ? healthOfService(entry) === 'healthy' : !isDownAt(problem, site, context);
   });
 }

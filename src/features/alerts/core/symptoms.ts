@@ -35,11 +35,12 @@ import { explainSkippedSites } from '../../../services/values/core/skipped-sites
 import { isInWaves } from '../../../services/waves/core/orders.ts';
 import { AlertTable } from './alerts.ts';
 import { findBackupSymptoms } from './backup-symptoms.ts';
-import { CRASH_LOOP } from './causes.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';
 import { BELOW, idOf, isMachine, OWN_SOURCE, type ProblemSubject } from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
+
+export const CRASH_LOOP = 'crash-looping';
 
 const MINUTE_MS = 60_000;
 /** Longer than a restart, and than the crashes of a program that waits for its database. */
@@ -190,7 +191,7 @@ function findDown(
   return problems.some(({ place }) => !isCluster(place)) ? found(Infinity, '') : null;
 }
 
-function findFailedUpdate(
+export function findFailedUpdate(
   service: ServiceRecord,
   isDown: boolean,
   { nowMs, state }: ViewContext,

@@ -19,22 +19,20 @@ export async function waitForApplication(
   timeoutMs: number | undefined,
   knownFailure?: number,
 ): Promise<string> {
+  const { services } = await readApplication(client, name);
+  const names = services.map((service) => service.name);
+  const removed = services.flatMap((service) => (service.isRemoved ? service.name : []));
   const read = async () => {
     const view = await readApplication(client, name);
     if (view.failedUpdate && view.failedUpdate.generation !== knownFailure)
       throw describeFailure(client, name, view.failedUpdate);
     return view;
   };
-  const { services } = await read();
-  const names = services.map((service) => service.name);
-  const removed = services.flatMap((service) => (service.isRemoved ? service.name : []));
-  try {
-    await waitForServices(client, shell, names, timeoutMs, removed);
-  } catch (error) {
-    // The application knows which member caused the failure, whereas all members report one.
-    if (error instanceof CodedError && error.code === 'update_failed') await read();
+  await waitForServices(client, shell, names, timeoutMs, removed).catch(async (error: unknown) => {
+    // The watch takes a failure from before its start for that of an earlier command.
+    if (error instanceof CodedError && error.code !== 'update_failed') await read();
     throw error;
-  }
+  });
   const view = await read();
   const members = view.services.filter(({ isRemoved }) => !isRemoved);
   for (const member of members) shell.stderr.write(await warningsAbout(client, member.name));

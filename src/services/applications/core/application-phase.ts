@@ -26,6 +26,9 @@ export function phaseOfApplication(
   const cause = isPartlyStopped
     ? stopped
     : services.find((one) => one.phase === found && one.reason);
-  const reason = cause ? `${splitServiceKey(cause.name).name}: ${cause.reason}` : '';
+  const names = services.map(({ name }) => `${splitServiceKey(name).name}: `);
+  // All members repeat a halt or a rollback, so the first one may be healthy.
+  const isShared = cause?.halted || names.some((name) => cause?.reason.includes(`: ${name}`));
+  const reason = cause ? `${isShared ? '' : names[services.indexOf(cause)]}${cause.reason}` : '';
   return { phase: isPartlyStopped ? 'DEGRADED' : (found ?? 'RUNNING'), reason };
 }

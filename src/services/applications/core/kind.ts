@@ -99,12 +99,10 @@ function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): App
   return { type: 'applyApplication', name, labels, isSpread, members, project, commit };
 }
 
-/** How many of the application's services have all of their instances, such as `6/7`. */
-function describeReady({ services }: ApplicationView): string {
+/** How many sites serve their release, or else how many services have all of their instances. */
+function describeReady({ services, sites }: ApplicationView): string {
+  if (sites) return `${sites.ready}/${sites.wanted} sites`;
   const listed = services.filter(({ isRemoved }) => !isRemoved);
-  const ready = listed.filter(
-    ({ hasStartingSites, running, wanted }) =>
-      hasStartingSites || (running >= wanted && running > 0),
-  );
+  const ready = listed.filter(({ running, wanted }) => running >= wanted && running > 0);
   return `${ready.length}/${listed.length}`;
 }

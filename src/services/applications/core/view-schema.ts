@@ -48,6 +48,8 @@ export const applicationViewSchema = z.strictObject({
   halted,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
+  /** With per-site services: the selected sites, and those that serve their wanted release. */
+  sites: z.optional(z.strictObject({ ready: z.int(), wanted: z.int() })),
   services: z.array(
     z.strictObject({
       name: z.string(),
@@ -56,8 +58,6 @@ export const applicationViewSchema = z.strictObject({
       running,
       wanted,
       skipped,
-      /** The service is ready at all sites, except those at which it is still starting. */
-      hasStartingSites: z.optional(z.literal(true)),
       /** The current version does not have the service, but it has not stopped everywhere yet. */
       isRemoved: z.optional(z.literal(true)),
     }),

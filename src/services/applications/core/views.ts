@@ -18,6 +18,8 @@ import type { ListedRevision } from '../../../releases/core/history-rows.ts';
 import { listHistory } from '../../../releases/core/history-rows.ts';
 import { shownReleaseOf } from '../../../releases/core/numbers.ts';
 import { isServing, serviceView } from '../../reconcile/core/service-views.ts';
+import { SiteReleases } from '../../sites/core/site-releases.ts';
+import { findRollout } from '../../waves/core/records.ts';
 import { phaseOfApplication } from './application-phase.ts';
 import { kindOfMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
@@ -38,7 +40,13 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     .filter(({ phase }) => phase !== 'TERMINATED');
   const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
   const [member] = context.state.servicesOfApplication(name);
-  const { phase, reason } = phaseOfApplication(services);
+  const rollout = findRollout(context.state, { kind: 'Application', name });
+  const sites = rollout && new SiteReleases(context, [rollout]).count();
+  const own = phaseOfApplication(services);
+  const { phase, reason } =
+    sites?.obstacle && own.phase === 'RUNNING'
+      ? ({ phase: 'DEGRADED', reason: sites.obstacle } as const)
+      : own;
   return {
     name,
     labels,
@@ -51,23 +59,13 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     halted: services.find((one) => one.halted)?.halted,
     createdAtMs,
     updatedAtMs: current?.createdAtMs ?? createdAtMs,
-    services: services.map(({ name, phase, reason, running, skipped, spec, wanted }) => {
+    sites: sites && { ready: sites.ready, wanted: sites.wanted },
+    services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
       const isGone = isRemoved(must(context.state.services.get(name), name));
-      const hasStartingSites =
-        (spec.replicas === 'per-site' && phase === 'STARTING' && running > 0) || undefined;
-      return {
-        name,
-        phase,
-        reason,
-        running,
-        wanted,
-        skipped,
-        hasStartingSites,
-        isRemoved: isGone || undefined,
-      };
+      return { name, phase, reason, running, wanted, skipped, isRemoved: isGone || undefined };
     }),
     siteLabels: current?.project?.labels,
-    versions: listHistory(context.state, `application/${name}`, services.every(isServing)).map(
+    versions: listHistory(context, `application/${name}`, services.every(isServing)).map(
       versionView,
     ),
     spec: {

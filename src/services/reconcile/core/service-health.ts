@@ -150,6 +150,8 @@ export function describeProblem(
   namesNodes: boolean,
 ): string {
   const isSite = state.children.get(place)?.record.kind === 'cluster';
-  const isNamed = reason.startsWith(`${place} `) || reason.startsWith(`waiting for ${place},`);
+  const isNamed = [`${place} `, `${place}: `, `waiting for ${place},`].some((one) =>
+    reason.startsWith(one),
+  );
   return place === '' || isNamed || !(isSite || namesNodes) ? reason : `${place}: ${reason}`;
 }

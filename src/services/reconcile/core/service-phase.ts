@@ -2,6 +2,8 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import { awaitsData } from '../../../core/model/errors.ts';
+import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
 import { describeOffline, isLongOffline } from '../../../core/orchestrator/children/offline.ts';
@@ -113,9 +115,10 @@ function phaseOfRemoved(
   const skipped = left.filter((one) => !canProgress(context, one, false));
   const reasons = skipped.slice(0, SKIPPED_SHOWN).map((one) => explainSkipped(one, context));
   const isDone = skipped.length === left.length;
+  const isKept = left.every(({ stays }) => stays === 'pinned' || stays === 'rolledBack');
   return {
-    phase: 'STOPPING',
-    reason,
+    phase: isKept ? 'RUNNING' : 'STOPPING',
+    reason: isKept ? `${reason}, but ${listNames(reasons)}` : reason,
     skipped: isDone ? { count: left.length, reasons } : undefined,
   };
 }
@@ -367,10 +370,15 @@ function findSkipped(facts: PhaseFacts): ServiceView['skipped'] {
     !isOutdated(one, facts) &&
     observations.isReady(one) &&
     observations.hasSession(one.child ?? '');
+  const awaitsPerson = (one: InstanceRecord) =>
+    (explainSkippedSite(state, one) ?? AWAITS_CONVERSION) !== AWAITS_CONVERSION ||
+    (isOutdated(one, facts) && awaitsData(explainSkipped(one, context)));
   // Without any result, wait until the sites count as lost: they may just be reconnecting.
   const isFinal = places.some(isUpdated)
     ? !isEverywhere || !isOnTrial(service)
-    : missing.every((one) => isLongOffline(one.child ?? one.place ?? '', context));
+    : missing.every(
+        (one) => isLongOffline(one.child ?? one.place ?? '', context) || awaitsPerson(one),
+      );
   if (!isFinal) return undefined;
   const reasons = missing.slice(0, SKIPPED_SHOWN).map((one) => explainSkipped(one, context));
   return { count: missing.length, reasons };

@@ -1,8 +1,10 @@
 /** What the API shows of services and their versions. */
 
 import { must } from '../../../core/base/assert.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
+import { awaitsData } from '../../../core/model/errors.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -12,7 +14,7 @@ import type { HistoryRow } from '../../../core/model/views/history-row.ts';
 import type { ServiceView, VersionView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { explainFullNamespace } from '../../../core/quotas/instance-limit.ts';
 import { subjectOf } from '../../../releases/core/history.ts';
@@ -52,7 +54,9 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     context,
   );
   const isCanaryReady = phase === 'UPDATING' && reason !== '' && reason === canaryReason(service);
-  const awaits = isCanaryReady ? reason : explainAwaited(rolloutOf(context.state, service));
+  const awaits = isCanaryReady
+    ? reason
+    : explainAwaitedData(instances, context) || explainAwaited(rolloutOf(context.state, service));
   return {
     name: service.key,
     labels: service.labels,
@@ -94,6 +98,17 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
       openPorts: [...context.published.openPortsOfKey(service.key)],
     }),
   };
+}
+
+/** The instance that waits may be a successor, whose predecessor keeps the service healthy. */
+function explainAwaitedData(instances: readonly InstanceRecord[], context: ViewContext): string {
+  const waiting = instances.flatMap((one) => {
+    const isDeferred = one.child === null || context.observations.reportOf(one)?.isDeferred;
+    const { reason = '' } = isDeferred && one.leaving === null ? stateOf(one, context) : {};
+    return awaitsData(reason) ? { place: one.child ?? '', reason } : [];
+  });
+  const places = listNames([...new Set(waiting.flatMap(({ place }) => place || []))]);
+  return waiting[0] ? `${places && `at ${places}: `}${waiting[0].reason}` : '';
 }
 
 /**
@@ -162,11 +177,7 @@ export function versionViews(service: ServiceRecord, context: ViewContext): Vers
       member?.spec ?? versionOf(service, generation)?.declared ?? service.specs.get(generation);
     return spec && shownSpec(service, spec);
   };
-  const listed = listHistory(
-    context.state,
-    subjectOf(service),
-    isServing(serviceView(service, context)),
-  );
+  const listed = listHistory(context, subjectOf(service), isServing(serviceView(service, context)));
   const specs = listed.map(specIn);
   return listed.map(({ generations, row, version }, at) => ({
     ...row,

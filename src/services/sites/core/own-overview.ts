@@ -15,6 +15,7 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findHistory, subjectOf } from '../../../releases/core/history.ts';
 import { oldestRunningRelease } from '../../../releases/core/running.ts';
 import { describeHold, describeWaitingFix } from '../../maintenance/core/hold-reports.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
@@ -161,7 +162,16 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
     wanted,
     reason: shortReason(rollback ? describeRollback(rollback) : withoutOfflineAges(status)),
     ...(hold && { hold: { ...hold, reason: shortReason(hold.reason) } }),
+    ...findReplacedFailure(service, context),
   };
+}
+
+/** The parent takes no verdict on a release that it has stopped assigning. */
+function findReplacedFailure(service: ServiceRecord, { state }: ViewContext) {
+  const { assigned, entries = [] } = findHistory(state, subjectOf(service)) ?? {};
+  const { reason = '', version = 0 } = entries.findLast((one) => one.outcome === 'failed') ?? {};
+  const isReplaced = version > 0 && version < (assigned?.version ?? 0);
+  return isReplaced && { failure: { release: version, reason: shortReason(reason) } };
 }
 
 /**

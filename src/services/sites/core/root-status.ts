@@ -1,10 +1,11 @@
 /** The status of the Site with the root's name, which stands for the root's own nodes. */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
+import { awaitsData } from '../../../core/model/errors.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import type { OverviewService, SiteStatus } from '../../../core/model/sites/overview.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { oldestRunningRelease } from '../../../releases/core/running.ts';
 import { describeHold } from '../../maintenance/core/hold-reports.ts';
 import { ownInstancesOf } from '../../maintenance/core/switches.ts';
@@ -48,7 +49,8 @@ function overviewOfOwn(service: ServiceRecord, context: ViewContext): OverviewSe
   const hold = describeHold(service, context);
   const trouble = problems.some(({ kind }) => kind !== 'starting')
     ? describeProblems(problems, context, false)
-    : ownFailureOf(state, service);
+    : (ownFailureOf(state, service) ??
+      own.map((one) => stateOf(one, context).reason).find(awaitsData));
   const wanted = own.filter(({ id }) => state.successorOf(id) === null).length;
   return [
     {

@@ -1,4 +1,5 @@
 /** Sums up what is wanted at a site and what it has reported, in one word and one reason. */
+import { awaitsData } from '../../../core/model/errors.ts';
 import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 
@@ -24,7 +25,7 @@ export function isServiceReady({ hold, ready, state, wanted }: ServiceFacts): bo
 export function healthOfService(service: ServiceFacts): SiteView['health'] {
   const { reason, state } = service;
   if (state === 'FAILED') return service.ready > 0 ? 'degraded' : 'failed';
-  if (state === 'DEGRADED' || state === 'STOPPED') return 'degraded';
+  if (state === 'DEGRADED' || state === 'STOPPED' || awaitsData(reason)) return 'degraded';
   if (service.hold?.isStaged && service.hold.cause !== 'clock') return 'healthy';
   if (CHANGING.includes(state)) return 'updating';
   if (isServiceReady(service)) return 'healthy';
@@ -46,7 +47,7 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
   const { counts, failedTasks, nodes, releases = [], services, skippedServices = [] } = site;
   if (counts.nodes === 0) return { health: 'unknown', reason: 'has reported no nodes of its own' };
   const having = (health: SiteView['health']) =>
-    services.filter((service) => healthOfService(service) === health).map(describeService);
+    describeServices(services.filter((service) => healthOfService(service) === health));
   const failed = having('failed');
   const skipped = (isBrief: boolean) =>
     skippedServices
@@ -81,8 +82,14 @@ function describeNode({ condition, name, state }: SiteView['nodes'][number]): st
   return condition === undefined ? `node ${name} is ${state}` : `node ${name}: ${condition}`;
 }
 
-function describeService({ name, ready, reason, wanted }: ServiceFacts): string {
-  return `${name}: ${reason || `${ready} of ${wanted} ready`}`;
+/** A member that was rolled back because of another one names that member, and is left out. */
+function describeServices(services: readonly ServiceFacts[]): string[] {
+  const blamesOther = (one: ServiceFacts) =>
+    services.some((other) => other !== one && one.reason.includes(`: ${other.name}: `));
+  const own = services.filter((one) => !blamesOther(one));
+  return (own.length > 0 ? own : services).map(
+    ({ name, ready, reason, wanted }) => `${name}: ${reason || `${ready} of ${wanted} ready`}`,
+  );
 }
 
 function firstOf([first = '', ...others]: readonly string[]): string {

@@ -7,7 +7,7 @@
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
-import type { SiteStatus } from '../../../core/model/sites/overview.ts';
+import type { OverviewService, SiteStatus } from '../../../core/model/sites/overview.ts';
 import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -31,7 +31,10 @@ import { findProblem } from '../../reconcile/core/service-health.ts';
 import { DemandCache } from '../../scheduling/core/demands.ts';
 import { isSiteInProject } from '../../values/core/child-specs.ts';
 import { type RolloutRecord, RolloutTable, servicesOfRollout } from '../../waves/core/records.ts';
+import { declaredSites } from './declared-sites.ts';
+import { rootStatusOf } from './root-status.ts';
 import type { SiteRelease } from './schema.ts';
+import { isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
 
 /** An application or a single service. */
@@ -76,11 +79,40 @@ export class SiteReleases {
     return this.#subjects.some(({ perSite }) => perSite.length > 0);
   }
 
+  /** The releases of all declared and joined sites, by path. */
+  *atAllSites(): Iterable<readonly [string, SiteStatus | null, SiteRelease[]]> {
+    const { local, state } = this.#context;
+    const statuses = local(SiteIndex).statuses();
+    for (const [path, status] of statuses) yield [path, status, this.at(path, status)];
+    for (const { name } of declaredSites(state))
+      if (!statuses.has(name) && name !== state.name) yield [name, null, this.at(name, null)];
+  }
+
+  /** For an object with a single rollout. Undefined unless that has per-site services at sites. */
+  count() {
+    if (!this.hasPerSiteServices) return undefined;
+    const { state } = this.#context;
+    const keys = new Set(this.#subjects[0]?.services.map(({ key }) => key));
+    const all = [...this.atAllSites()];
+    const root = all.length > 0 ? rootStatusOf(this.#context) : null;
+    if (root) all.push([state.name, root, this.at(state.name, root)]);
+    const counts = { ready: 0, wanted: 0, obstacle: '' };
+    for (const [path, status, [release]] of all) {
+      if (!release) continue;
+      const isCurrent = release.state !== 'unknown' && release.running === release.wanted;
+      const own = entriesAt(path, status).filter(({ name }) => keys.has(name));
+      counts.wanted += 1;
+      counts.ready += Number(isCurrent && own.every(isServiceReady));
+      if (release.reason) counts.obstacle ||= `${path}: ${release.reason}`;
+    }
+    return counts.wanted > 0 ? counts : undefined;
+  }
+
   /** `status` is null for a site that has never connected. */
   at(path: string, status: SiteStatus | null): SiteRelease[] {
     const depth = path.split('/').length;
     const { counts, services = [] } = status?.overview ?? {};
-    const listed = new Set(services.flatMap(({ level, name }) => (level === depth ? name : [])));
+    const listed = new Set(entriesAt(path, status).map(({ name }) => name));
     const isTruncated = services.length < (counts?.services ?? 0);
     const isRegion = depth === 1 && this.#context.local(SiteIndex).statusesOf(path).size > 1;
     const mayLackWork = !isRegion && (depth === 1 || counts?.nodes !== 0);
@@ -90,7 +122,9 @@ export class SiteReleases {
       const instances = subject.services.flatMap(({ key }) => assigned.get(key) ?? []);
       const isListed = subject.services.some(({ key }) => listed.has(key));
       const obstacle =
-        isListed || !mayLackWork ? null : this.#findObstacle(subject, path, instances);
+        isListed || !mayLackWork
+          ? null
+          : this.#findObstacle(subject, path, instances, status !== null);
       if (!isListed && obstacle === null) return [];
       const { kept, wanted } = findWanted(subject, path, instances);
       const running = releaseAtSite(path, subject.services, this.#context);
@@ -107,16 +141,17 @@ export class SiteReleases {
     { perSite }: ReleasedSubject,
     path: string,
     instances: readonly InstanceRecord[],
+    hasJoined: boolean,
   ): Obstacle | null {
     const obstacles =
       instances.length > 0
         ? instances.map((one) => obstacleOf(one, this.#context))
-        : perSite.flatMap((one) => this.#explainMissing(one, path) ?? []);
+        : perSite.flatMap((one) => this.#explainMissing(one, path, hasJoined) ?? []);
     return obstacles.find(Boolean) ?? obstacles[0] ?? null;
   }
 
   /** Why a per-site service has no instance at a site (sites/wanted-without-instance). */
-  #explainMissing(service: ServiceRecord, path: string): Obstacle | null {
+  #explainMissing(service: ServiceRecord, path: string, hasJoined: boolean): Obstacle | null {
     const { observations, state } = this.#context;
     const spec = currentSpecOf(service);
     const [child, below] = splitSitePath(path);
@@ -127,7 +162,7 @@ export class SiteReleases {
     const summary = observations.children.get(child)?.summary;
     // Only a site's own parent knows its nodes, and only once the site has reported them.
     if (below !== '' || !summary)
-      return selectsAnyNode(spec) && (isInProject || below === '') ? '' : null;
+      return selectsAnyNode(spec, child) && (isInProject || below === '' || !hasJoined) ? '' : null;
     const { demand } = this.#demands.of(spec, { service: service.key });
     const dedication = dedicationOf(state, child);
     const own = { name: child, kind: 'cluster', summary, dedication } as const;
@@ -184,6 +219,12 @@ export class SiteReleases {
   }
 }
 
+/** What the site has reported about the services that were declared at this orchestrator. */
+export function entriesAt(path: string, status: SiteStatus | null): OverviewService[] {
+  const depth = path.split('/').length;
+  return status?.overview.services.filter(({ level }) => level === depth) ?? [];
+}
+
 /** A pin, or a rollback that a person has asked for, replaces the latest release at one site. */
 function findWanted(
   { release, rollout }: ReleasedSubject,
@@ -207,8 +248,10 @@ function isPerSite(spec: ServiceSpec): boolean {
   return spec.replicas === 'per-site' && !isAbsent(spec);
 }
 
-function selectsAnyNode({ placement, resources }: ServiceSpec): boolean {
+/** Whether the service suits a child whose nodes are not known. */
+function selectsAnyNode({ placement, resources }: ServiceSpec, child: string): boolean {
   const { architecture, area, cluster, labels, location, node } = placement;
-  const isFiltered = area ?? cluster ?? location ?? node ?? architecture[0];
+  if ((cluster ?? child) !== child) return false;
+  const isFiltered = area ?? location ?? node ?? architecture[0];
   return isFiltered === undefined && isEqual(labels, {}) && isEqual(resources.devices ?? {}, {});
 }

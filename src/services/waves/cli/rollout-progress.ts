@@ -24,14 +24,16 @@ export function sitesToUpdate({ waves }: RolloutView): RolloutSiteView[] {
     .filter(({ state }) => state !== 'pinned' && state !== 'rolled-back');
 }
 
-/** The sites that lack the release or may lack it, and that no waiting will change. */
+/** The sites that lack the release or may lack it, and that are not switching to it. */
 export function findSkippedInRollout({ state, version, waves }: RolloutView): RolloutSiteView[] {
-  const lasting = ['pinned', 'rolled-back', 'skipped', 'failed'];
   const sites = waves.flatMap((wave) => wave.sites);
-  if (state === 'awaiting-approval' && sites.length > 1) lasting.push('queued');
+  const isCanary = state === 'awaiting-approval' && sites.length === 1;
   return sites.filter(
     (site) =>
-      site.state === 'offline' || (lasting.includes(site.state) && site.version !== version),
+      ['offline', 'skipped', 'failed'].includes(site.state) ||
+      (site.version !== version &&
+        site.state !== 'updating' &&
+        !(isCanary && site.state === 'queued')),
   );
 }
 

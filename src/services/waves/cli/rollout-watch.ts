@@ -10,7 +10,7 @@ import type { WaitLimit } from '../../../cli/wait-limit.ts';
 import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
 import { readRollout } from './rollout-client.ts';
-import { findRolloutDelay, sitesToUpdate } from './rollout-progress.ts';
+import { findRolloutDelay, findSkippedInRollout, sitesToUpdate } from './rollout-progress.ts';
 
 export const ROLLOUT_POLL_MS = 500;
 /** The interval grows to this multiple of a response's duration, to spare a busy root. */
@@ -20,6 +20,8 @@ const BACK_OFF_MAX_MS = 5_000;
 const CONFIRM_AFTER_MS = 3_000;
 /** A silent site often returns by itself, as after a short gap in a mobile link. */
 const CONFIRM_SILENCE_AFTER_MS = 60_000;
+/** A site that gets no instance in this time counts as skipped. */
+const ARRIVAL_MS = 10_000;
 
 interface RolloutWatchComponents {
   readonly client: ApiClient;
@@ -29,6 +31,7 @@ interface RolloutWatchComponents {
 
 export class RolloutWatch {
   readonly #components: RolloutWatchComponents;
+  readonly #arrivingSinceMs = new Map<string, number>();
   #views: readonly RolloutView[] | undefined;
   #pollAtMs = performance.now() + ROLLOUT_POLL_MS / 2;
   #pendingSinceMs: number | undefined;
@@ -50,21 +53,41 @@ export class RolloutWatch {
     else if (performance.now() >= this.#pollAtMs) void this.#poll(services);
   }
 
+  /**
+   * Call this when the services look ready. They do so too while a site that has just been selected
+   * has no instance yet.
+   */
+  async hasArrivingSites(services: readonly ServiceView[]): Promise<boolean> {
+    const perSite = services.filter(({ spec }) => spec.replicas === 'per-site');
+    const views = await this.#read(targetsOf(perSite));
+    const arriving = views
+      .filter(({ state }) => state !== 'awaiting-approval' && state !== 'paused')
+      .flatMap((view) => findSkippedInRollout(view).filter(({ state }) => state === 'queued'));
+    const nowMs = performance.now();
+    const sinceMs = arriving.map(({ name }) => this.#arrivingSinceMs.getOrInsert(name, nowMs));
+    return sinceMs.some((ms) => nowMs - ms < ARRIVAL_MS);
+  }
+
+  async #read(targets: readonly Reference[]): Promise<RolloutView[]> {
+    const views: RolloutView[] = [];
+    for (const target of targets) {
+      // A service of the parent has no rollout here, and the watch handles a lost connection.
+      const view = await readRollout(this.#components.client, target).catch(() => null);
+      if (view) views.push(view);
+    }
+    return views;
+  }
+
   async #poll(services: readonly ServiceView[]): Promise<void> {
     const startedMs = performance.now();
     this.#pollAtMs = Number.POSITIVE_INFINITY;
-    const targets = new Map(services.map(targetOf).map((one) => [`${one.kind}/${one.name}`, one]));
-    const views: RolloutView[] = [];
-    for (const target of targets.values()) {
-      // A service of the parent has no rollout here, and the watch handles a lost connection.
-      const view = await readRollout(this.#components.client, target).catch(() => null);
-      if (view && view.state !== 'complete') views.push(view);
-    }
+    const targets = targetsOf(services);
+    const views = (await this.#read(targets)).filter(({ state }) => state !== 'complete');
     this.#views = views;
     const nowMs = performance.now();
     const backOffMs = Math.min(BACK_OFF_FACTOR * (nowMs - startedMs), BACK_OFF_MAX_MS);
     this.#pollAtMs = nowMs + Math.max(ROLLOUT_POLL_MS, backOffMs);
-    this.#judge(views, targets.size, nowMs);
+    this.#judge(views, targets.length, nowMs);
   }
 
   #judge(views: readonly RolloutView[], targets: number, nowMs: number): void {
@@ -86,6 +109,9 @@ export class RolloutWatch {
   }
 }
 
-function targetOf({ application, name }: ServiceView): Reference {
-  return application ? { kind: 'application', name: application } : { kind: 'service', name };
+function targetsOf(services: readonly ServiceView[]): Reference[] {
+  const all = services.map(({ application, name }) =>
+    application ? { kind: 'application', name: application } : { kind: 'service', name },
+  );
+  return [...new Map(all.map((one) => [`${one.kind}/${one.name}`, one])).values()];
 }

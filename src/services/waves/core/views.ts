@@ -13,7 +13,6 @@ import { releaseAtSite } from '../../../releases/core/running.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { silentSitesOf } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
-import { SiteIndex } from '../../sites/core/site-index.ts';
 import { SiteReleases } from '../../sites/core/site-releases.ts';
 import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
@@ -29,17 +28,28 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
   const { state } = context;
   const { isUrgent, kind, name, progress, startedAtMs } = rollout;
   const sites = assessSites(rollout, context);
-  const shownSites = withSiteStates(sites, rollout, context);
   const subject = subjectOfRollout(rollout);
   const services = servicesOfRollout(state, rollout);
   const version = services[0] ? releaseOf(state, services[0]) : 0;
   const commitOf = (release: number | null) => commitOfRelease(state, subject, release)?.id;
-  const siteView = (path: string): RolloutSiteView => {
-    const site = must(shownSites.get(path), path);
+  const shownSites = new Map<string, RolloutSiteView>();
+  for (const [path, site] of withSiteStates(sites, rollout, context)) {
     const running = site.state === 'active' ? version : releaseAtSite(path, services, context);
-    return { name: path, ...site, version: running, commit: commitOf(running) };
-  };
-  const overall = describeRollout(rollout, [...sites.values()], [...shownSites.values()], context);
+    const reason = withoutName(path, site.reason);
+    shownSites.set(path, {
+      name: path,
+      ...site,
+      reason,
+      version: running,
+      commit: commitOf(running),
+    });
+  }
+  const siteView = (path: string) => must(shownSites.get(path), path);
+  const { length: current } = [...shownSites.values()].filter(
+    (one) => one.version === version && ['active', 'pinned', 'rolled-back'].includes(one.state),
+  );
+  const summary = `${current} of ${shownSites.size} sites run this version`;
+  const overall = describeRollout(rollout, [...sites.values()], summary, context);
   const policy = wavePolicyOf(rollout);
   const planned = policy ? planWaves(state, policy, progress, sites) : [];
   const waves = planned.map(({ sites: paths, wave }, at): WaveView => {
@@ -74,17 +84,26 @@ function withSiteStates(
 ): ReadonlyMap<string, SiteProgress> {
   const all = new Map<string, SiteProgress>();
   for (const [path, { isAffected: _, shown, ...own }] of sites) all.set(path, shown ?? own);
-  const releases = new SiteReleases(context, [rollout]);
-  for (const [path, status] of context.local(SiteIndex).statuses()) {
-    const [{ reason = '', state } = {}] = releases.at(path, status);
+  for (const [path, status, own] of new SiteReleases(context, [rollout]).atAllSites()) {
+    const [{ reason = '', state } = {}] = own;
     const known = all.get(path);
     if (state === 'rolled-back') all.set(path, { state, reason: known?.reason ?? '' });
     else if (known || !state) continue;
+    else if (!status) all.set(path, { state: 'offline', reason: 'the site has not joined' });
     else if (status.contact !== 'online') all.set(path, OFFLINE);
     else if (state === 'blocked') all.set(path, { state: 'skipped', reason });
     else if (state === 'starting') all.set(path, { state: 'queued', reason });
   }
   return all;
+}
+
+/** The name stands beside the reason already. The only node of a site often has the same one. */
+function withoutName(path: string, reason: string): string {
+  const prefixes = [path, path.split('/').at(-1)].flatMap((name) => [`${name}: `, `${name} `]);
+  return prefixes.reduce(
+    (rest, one) => (rest.startsWith(one) ? rest.slice(one.length) : rest),
+    reason,
+  );
 }
 
 function describeWave(
@@ -104,7 +123,7 @@ function describeWave(
 function describeRollout(
   rollout: RolloutRecord,
   sites: readonly RolloutSite[],
-  shown: readonly SiteProgress[],
+  summary: string,
   context: ViewContext,
 ): Pick<RolloutView, 'state' | 'reason' | 'silentSites'> {
   const { cause, isPaused, progress } = rollout;
@@ -129,8 +148,6 @@ function describeRollout(
   const isLatest = services.map((one) => currentVersion(one)?.createdAtMs === latestMs);
   const failure =
     cause === 'rollback' && views.find((one, at) => one.failedUpdate && isLatest[at])?.failedUpdate;
-  const { length: running } = shown.filter((one) => one.state === 'active');
-  const summary = `${running} of ${shown.length} sites run this version`;
   const reason = [failure ? failure.reason : waiting, summary].filter(Boolean).join('; ');
   const isOpen = wavePolicyOf(rollout) ? !progress.isComplete : count('active', 'pinned') === 0;
   const isBusy = count('queued', 'staging', 'staged', 'updating') > 0;

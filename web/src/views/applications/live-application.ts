@@ -14,8 +14,10 @@ export function withLiveServices(
 ): LiveApplication {
   const services = all.filter((one) => one.application === application.name);
   const { phase, reason } = phaseOfApplication(services);
-  // A reason that came from a service is stale, unlike one about the application itself.
-  const ownReason = application.services.some((one) => one.reason) ? '' : application.reason;
+  // A reason that came from a service or a site is stale, unlike one about the application itself.
+  const isStale =
+    application.phase === 'DEGRADED' || application.services.some((one) => one.reason);
+  const ownReason = isStale ? '' : application.reason;
   return { ...application, phase, reason: reason || ownReason, services };
 }
 
