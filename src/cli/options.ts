@@ -97,7 +97,7 @@ export function addUpdateWaitOptions(command: Command, condition: string): Comma
     .option('--wait', `wait until ${condition}`)
     .option(
       '--allow-skipped',
-      'with --wait: exit with 0 instead of 7 if sites are offline or pinned',
+      'with --wait: exit with 0 instead of 7 if sites are offline, pinned or stopped',
     )
     .option(
       '--timeout <duration>',

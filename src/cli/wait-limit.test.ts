@@ -19,6 +19,6 @@ test('without a timeout, the wait outlasts the longest deadline', () => {
 test('each instance that becomes ready extends the wait once, but not a given timeout', () => {
   const limits = [limitFor(undefined, 5 * MINUTE_MS), limitFor(7 * MINUTE_MS, 5 * MINUTE_MS)];
   for (const limit of limits)
-    for (const minutes of [4, 5]) limit.seeReady(instanceView(), minutes * MINUTE_MS);
+    for (const minutes of [4, 5]) limit.seeInstance(instanceView(), minutes * MINUTE_MS);
   expect(limits.map(({ totalMs }) => totalMs / MINUTE_MS)).toEqual([10, 7]);
 });

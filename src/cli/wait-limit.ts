@@ -30,9 +30,10 @@ export class WaitLimit {
     this.#updateMs = Math.max(this.#updateMs, update.deadline);
   }
 
-  /** Sites and dependent services take turns, and each has the whole deadline for itself. */
-  seeReady({ generation, id }: InstanceView, nowMs: number): void {
-    this.#seeStep(`${id} ${generation}`, nowMs);
+  /** Sites and dependent services take turns with the whole deadline, which a download pauses. */
+  seeInstance({ generation, id, ready, reason }: InstanceView, nowMs: number): void {
+    if (ready) this.#seeStep(`${id} ${generation}`, nowMs);
+    if (showsProgress(reason)) this.#progressedMs = nowMs;
   }
 
   /** The deadline does not run under an update lock, which has a maximum of its own. */
@@ -56,11 +57,6 @@ export class WaitLimit {
   #seeStep(key: string, nowMs: number): void {
     if (!this.#steps.has(key)) this.#progressedMs = nowMs;
     this.#steps.add(key);
-  }
-
-  /** The deadline does not run while a download advances. */
-  seeDownload({ reason }: InstanceView, nowMs: number): void {
-    if (showsProgress(reason)) this.#progressedMs = nowMs;
   }
 
   /** The time from the start of the wait to its end. */

@@ -153,16 +153,14 @@ async function watchUntilReady(
   /** The first view of each service, which shows the awaited version and earlier failures. */
   const atStart = new Map<string, ServiceView>();
   const proof = new ReadySince(shell.nowMs());
-  /**
-   * The time until the service counts as ready: 0 if it already does, and Infinity if waiting alone
-   * is not enough.
-   */
+  /** The time until the service counts as ready, or Infinity if waiting alone is not enough. */
   const remainingMs = (name: string) => {
     const service = services.get(name);
     if (!service && removed.includes(name)) return 0;
     return runs(service) ? proof.lacksMs(service, instances) : Number.POSITIVE_INFINITY;
   };
   const openNames = () => names.filter((name) => remainingMs(name) > 0);
+  const returns = (one: ServiceView) => isReturning(one, remainingMs(one.name), instances);
   const messages = follow(client, ['service', 'instance'], { lost: () => {} });
   const limit = new WaitLimit(timeoutMs, performance.now());
   const rollouts = new RolloutWatch({ client, limit, shell });
@@ -171,14 +169,10 @@ async function watchUntilReady(
     const hasSites = names.some((name) => services.get(name)?.spec.replicas === 'per-site');
     if (!synced || (hasSites && !rollouts.views)) return UNANSWERED;
     const ratio = shareReady(names, services, instances);
-    const status = { ...waitingFor(openNames(), services, instances), ratio };
-    return waitingForSites(rollouts.views ?? [], shell.nowMs()) ?? status;
+    const atSites = waitingForSites(rollouts.views ?? [], shell.nowMs());
+    return atSites ?? { ...waitingFor(openNames(), services, instances), ratio };
   });
   const { program } = client.transport;
-  const isReturning = (service: ServiceView) =>
-    service.halted
-      ? service.halted.includes('rolled back') && instancesOf(service.name, instances).some(isDown)
-      : !!service.failedUpdate && !service.hasGivenUp && remainingMs(service.name) > 0;
   let failure: CodedError | undefined;
   let arriving = messages.next();
   try {
@@ -188,7 +182,7 @@ async function watchUntilReady(
       if (synced) failure ??= findFailure(views, atStart, program);
       if (failure) limit.seeFailure(performance.now());
       const leftMs = limit.remainingMs(performance.now(), synced ? 0 : FIRST_SYNC_MS);
-      const returning = failure ? views.filter(isReturning) : [];
+      const returning = failure ? views.filter(returns) : [];
       if (failure && (returning.length === 0 || leftMs === 0))
         throw withUnready(failure, returning, instances);
       const isDone = synced && !failure && openMs.length === 0;
@@ -211,15 +205,12 @@ async function watchUntilReady(
         const { name, view } = message;
         set(instances, name, view);
         proof.see(name, view, synced);
-        if (!view || !names.includes(view.service)) continue;
-        limit.seeDownload(view, performance.now());
-        if (isReady(view)) limit.seeReady(view, performance.now());
+        if (view && names.includes(view.service)) limit.seeInstance(view, performance.now());
       }
     }
   } finally {
     progress.end();
-    // Do not await this, because the generator may be blocked on the network. It ends when the
-    // client closes.
+    // Not awaited: the generator may be blocked on the network until the client closes.
     arriving.catch(() => {});
     messages.return(undefined).catch(() => {});
   }
@@ -269,6 +260,16 @@ function collectError(
   const what = details[0]?.field;
   if (what === undefined) return undefined;
   return hint ? new HintedError(code, what, details, hint) : new CodedError(code, what, details);
+}
+
+/** Whether a rollback, here or at a site, has yet to make the earlier version ready. */
+function isReturning(
+  { failedUpdate, halted, hasGivenUp, name }: ServiceView,
+  remainingMs: number,
+  instances: ReadonlyMap<string, InstanceView>,
+): boolean {
+  if (halted) return halted.includes('rolled back') && instancesOf(name, instances).some(isDown);
+  return failedUpdate !== null && !hasGivenUp && remainingMs > 0;
 }
 
 function withUnready(

@@ -407,3 +407,23 @@ test.each([1, 2, 3])('what a preview says is what then happens (seed %i)', async
   }
   expect([...seen].sort()).toEqual(['restart', 'start', 'stay', 'stop']);
 });
+
+test('the answer names the services that a setting reaches, and whether they restart', async () => {
+  const changer = await Changer.start(['ulm']);
+  const setKey = (KEY: string): ClientRequest => {
+    return {
+      type: 'applyResource',
+      kind: 'ValueSet',
+      name: 'defaults',
+      labels: {},
+      spec: { values: { KEY } },
+    };
+  };
+  const services = ['shop-db', 'shop-till'].map((name) => ({ name, version: 1, isRevised: true }));
+  expect(await changer.submit([setKey('new')])).toMatchObject({ value: { services } });
+  expect(await changer.submit([setKey('new')])).not.toHaveProperty('value.services');
+  const site = { type: 'applyResource', kind: 'Site', name: 'new', labels: {}, spec: {} } as const;
+  expect(await changer.submit([site])).toMatchObject({
+    value: { services: [{ isRevised: false }, { isRevised: false }] },
+  });
+});

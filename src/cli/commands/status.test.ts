@@ -43,10 +43,21 @@ test('status lists missing data, except that of a deleted service', async () => 
 });
 
 test.for([
-  ['GitSource', { repository: 'https://git.example/a.git', ref: 'main' }, { state: 'failed' }, 'Failed Git sources'],
-  ['Topology', { regions: { north: { a: { select: 'os=linux', count: 1 } } } }, { phase: 'FAILED' }, 'Failed topologies'],
+  [
+    'GitSource',
+    { repository: 'https://git.example/a.git', ref: 'main', user: 'ci' },
+    { state: 'failed' },
+    'Failed Git sources',
+  ],
+  [
+    'Topology',
+    { regions: { north: { a: { select: 'os=linux', count: 1 } } } },
+    { phase: 'FAILED' },
+    'Failed topologies',
+  ],
 ] as const)('status lists a failed %s, and no other one', async ([name, spec, failed, title]) => {
   const rig = await openRig();
+  await rig.run('user create ci --role developer');
   const kind = must(kindNamed(name), name);
   const resources = ['bad', 'good'].map((one) => {
     const manifest = { apiVersion: 'tendril/v1', kind: name, metadata: { name: one }, spec };

@@ -318,7 +318,7 @@ test(
     const before = await listInstances();
     // A dry run shows the members of the first site in alphabetical order.
     await declare('aachen', '/exports');
-    await apply(project, '--wait');
+    await apply(project, '--wait', '--allow-skipped');
     expect(await listInstances()).toEqual(before);
   },
 );
