@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// b5a894f6786bdbaf41246060db9b57844aa591bffd400304737eb69d85a56946
+// 296d2d07a1a129d031ba80d0e4537641fb0d71ee7af271cd9e23d4710d12bb4f
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -7066,7 +7066,7 @@ export interface components {
         }[];
       }[];
     };
-    Shared_0426cc77: {
+    Shared_fc87c8a3: {
       name: string;
       labels: {
         [key: string]: string;
@@ -7083,6 +7083,10 @@ export interface components {
       halted?: string;
       createdAtMs: number;
       updatedAtMs: number;
+      sites?: {
+        ready: number;
+        wanted: number;
+      };
       services: {
         name: string;
         phase: "REQUESTED" | "STARTING" | "SCALING" | "MIGRATING" | "UPDATING" | "RUNNING" | "COMPLETED" | "DEGRADED" | "FAILED" | "STOPPING" | "STOPPED" | "TERMINATED";
@@ -7093,7 +7097,6 @@ export interface components {
           count: number;
           reasons: string[];
         };
-        hasStartingSites?: true;
         isRemoved?: true;
       }[];
       siteLabels?: {
@@ -12086,7 +12089,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_0426cc77"][];
+            items: components["schemas"]["Shared_fc87c8a3"][];
             next?: string;
           };
         };
@@ -12109,7 +12112,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_0426cc77"];
+          "application/json": components["schemas"]["Shared_fc87c8a3"];
         };
       };
       default: {
@@ -18235,6 +18238,10 @@ export interface operations {
                           untilMs?: number;
                           reason: string;
                         };
+                        failure?: {
+                          release: number;
+                          reason: string;
+                        };
                       }[];
                       failedTasks: {
                         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -19212,6 +19219,12 @@ export interface operations {
               }[];
               basis: string;
             };
+            services?: {
+              name: string;
+              version: number;
+              revisedAtMs: number;
+              isRevised: boolean;
+            }[];
           };
         };
       };
