@@ -3,6 +3,7 @@
  * and hint. `docs/reference/errors.md` and the OpenAPI document are generated from this table.
  */
 import { FEATURE_ERRORS } from '../../features/errors.ts';
+import { VOLUME_MISSING } from './sites/data-wait.ts';
 
 export interface ErrorDefinition {
   readonly status: number;
@@ -414,7 +415,7 @@ const table = {
   },
   volume_missing: {
     status: 409,
-    message: 'A volume is missing',
+    message: VOLUME_MISSING,
     hint: 'Restore its data, or accept the loss with tendril volume accept-loss. See docs/how-to/volumes.md.',
   },
   node_unsuitable: {
@@ -487,11 +488,6 @@ export class CodedError extends Error {
   override toString(): string {
     return this.message;
   }
-}
-
-/** Whether the reason of an instance says that a person has to decide about its data. */
-export function awaitsData(reason: string): boolean {
-  return reason.includes(ERRORS.volume_missing.message) || reason.includes('volume accept-loss');
 }
 
 /**

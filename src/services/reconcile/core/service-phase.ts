@@ -2,8 +2,8 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
-import { awaitsData } from '../../../core/model/errors.ts';
 import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
+import { awaitsData } from '../../../core/model/sites/data-wait.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
 import { describeOffline, isLongOffline } from '../../../core/orchestrator/children/offline.ts';

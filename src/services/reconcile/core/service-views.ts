@@ -4,7 +4,7 @@ import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
-import { awaitsData } from '../../../core/model/errors.ts';
+import { awaitsData } from '../../../core/model/sites/data-wait.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';

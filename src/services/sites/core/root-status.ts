@@ -1,7 +1,7 @@
 /** The status of the Site with the root's name, which stands for the root's own nodes. */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
-import { awaitsData } from '../../../core/model/errors.ts';
+import { awaitsData } from '../../../core/model/sites/data-wait.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import type { OverviewService, SiteStatus } from '../../../core/model/sites/overview.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';

@@ -1,6 +1,7 @@
 /** Sums up what is wanted at a site and what it has reported, in one word and one reason. */
-import { awaitsData } from '../../../core/model/errors.ts';
+
 import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
+import { awaitsData } from '../../../core/model/sites/data-wait.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 
 type ServiceFacts = Pick<
