@@ -18,6 +18,7 @@ export class WaitLimit {
   readonly #steps = new Set<string>();
   #progressedMs: number;
   #updateMs = 0;
+  #failedMs = Number.POSITIVE_INFINITY;
 
   constructor(timeoutMs: number | undefined, nowMs: number) {
     this.#timeoutMs = timeoutMs;
@@ -29,9 +30,10 @@ export class WaitLimit {
     this.#updateMs = Math.max(this.#updateMs, update.deadline);
   }
 
-  /** Sites and dependent services take turns, and each has the whole deadline for itself. */
-  seeReady({ generation, id }: InstanceView, nowMs: number): void {
-    this.#seeStep(`${id} ${generation}`, nowMs);
+  /** Sites and dependent services take turns with the whole deadline, which a download pauses. */
+  seeInstance({ generation, id, ready, reason }: InstanceView, nowMs: number): void {
+    if (ready) this.#seeStep(`${id} ${generation}`, nowMs);
+    if (showsProgress(reason)) this.#progressedMs = nowMs;
   }
 
   /** The deadline does not run under an update lock, which has a maximum of its own. */
@@ -47,14 +49,14 @@ export class WaitLimit {
     return lastsMs <= maxMs;
   }
 
+  /** From the first call on, only the time for a rollback remains. */
+  seeFailure(nowMs: number): void {
+    this.#failedMs = Math.min(this.#failedMs, nowMs);
+  }
+
   #seeStep(key: string, nowMs: number): void {
     if (!this.#steps.has(key)) this.#progressedMs = nowMs;
     this.#steps.add(key);
-  }
-
-  /** The deadline does not run while a download advances. */
-  seeDownload({ reason }: InstanceView, nowMs: number): void {
-    if (showsProgress(reason)) this.#progressedMs = nowMs;
   }
 
   /** The time from the start of the wait to its end. */
@@ -64,6 +66,7 @@ export class WaitLimit {
   }
 
   remainingMs(nowMs: number, minimumTotalMs = 0): number {
-    return Math.max(0, this.#startedMs + Math.max(this.totalMs, minimumTotalMs) - nowMs);
+    const endMs = this.#startedMs + Math.max(this.totalMs, minimumTotalMs);
+    return Math.max(0, Math.min(endMs, this.#failedMs + AFTER_DEADLINE_MS) - nowMs);
   }
 }

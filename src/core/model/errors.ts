@@ -3,6 +3,7 @@
  * and hint. `docs/reference/errors.md` and the OpenAPI document are generated from this table.
  */
 import { FEATURE_ERRORS } from '../../features/errors.ts';
+import { VOLUME_MISSING } from './sites/data-wait.ts';
 
 export interface ErrorDefinition {
   readonly status: number;
@@ -414,7 +415,7 @@ const table = {
   },
   volume_missing: {
     status: 409,
-    message: 'A volume is missing',
+    message: VOLUME_MISSING,
     hint: 'Restore its data, or accept the loss with tendril volume accept-loss. See docs/how-to/volumes.md.',
   },
   node_unsuitable: {
