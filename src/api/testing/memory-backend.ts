@@ -158,7 +158,7 @@ export class MemoryBackend implements Backend {
   async submitChange({ beforePart, parts }: ChangeQuery, key?: string): Promise<Outcome> {
     const results: Outcome[] = [];
     for (const [at, part] of parts.entries()) {
-      beforePart?.(at, this.#core.viewContext(0));
+      beforePart?.(at, this.#core.viewContext(0), this.#core.state);
       results.push(await this.submit(part, key && `${key}/${at}`));
     }
     return answerOf(results);

@@ -11,7 +11,7 @@ import { withRelativeNames } from '../../core/kinds/references.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
-import type { ViewContext } from '../../core/orchestrator/views/views.ts';
+import type { ChangeQuery } from '../core/change.ts';
 import type { SiteEffect } from '../core/effects.ts';
 import { readIntent } from '../core/intent.ts';
 import { type ChangePreview, SERVICE_ACTIONS, type ServiceAction } from '../core/schema.ts';
@@ -86,13 +86,13 @@ export class ResourceFile {
     const parts = this.#groups.map((group) =>
       requestOf(group, (one) => must(this.#declarations.get(one), 'a declaration')),
     );
-    const beforePart = (at: number, context: ViewContext) => {
+    const beforePart: ChangeQuery['beforePart'] = (at, context, before) => {
       for (const resource of this.#groups[at] ?? []) {
         const [kind, own] = [kindOf(resource), must(this.#declarations.get(resource), 'a spec')];
         const mayRead = this.#backend.may('configs.read', scopeOfName(own.name));
         this.#notes.set(resource, {
           warning: kind.warning?.(own, context),
-          restored: mayRead ? kind.compareRestored?.(own, context) : undefined,
+          restored: mayRead ? kind.compareRestored?.(own, before, context.state) : undefined,
         });
       }
     };

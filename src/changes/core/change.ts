@@ -1,7 +1,9 @@
 /** A change: the requests that a person has sent together, with what that person has agreed to. */
+
 import type { SenderRights } from '../../core/access/principal.ts';
 import type { ApplyChange, ClientRequest } from '../../core/model/requests.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { SiteEffect } from './effects.ts';
 import type { ChangePreview } from './schema.ts';
@@ -15,8 +17,8 @@ export interface ChangeQuery extends Pick<ApplyChange, 'basis' | 'inactive' | 'p
   readonly renames?: readonly { readonly from: string; readonly to: string }[];
   /** Undefined for an administrator. */
   readonly rights?: SenderRights | undefined;
-  /** Shows the orchestrator as each part finds it. */
-  readonly beforePart?: (at: number, context: ViewContext) => void;
+  /** Shows the orchestrator as each part finds it, and as it was before the first. */
+  readonly beforePart?: (at: number, context: ViewContext, before: OrchestratorState) => void;
   /** Receives what is suspicious about a project with the new labels and values. */
   readonly warn?: (application: string, warning: string) => void;
 }

@@ -36,6 +36,8 @@ interface Trial {
   readonly change: ApplyChange;
   readonly results: readonly RequestResult[];
   readonly services: readonly Set<string>[];
+  /** What an unchanged service would seem to do is the rest of an earlier change. */
+  readonly changed: ReadonlySet<string>;
   readonly unchecked: readonly Harm[];
 }
 
@@ -54,7 +56,7 @@ export class ChangeChecker {
     if (!results.every(({ ok }) => ok)) return { basis, results, services, effects: [], harms: [] };
     const harms = this.#findHarms(trial).filter((one) => !isAccepted(one, query.accepted));
     const effects: SiteEffect[][] = [];
-    for (const key of new Set(services.flatMap((keys) => [...keys]))) {
+    for (const key of trial.changed) {
       await nextTurn();
       const service = core.state.services.get(key);
       if (service) effects.push(findEffects(state, core.state, service, this.#placesIn(core)));
@@ -109,8 +111,11 @@ export class ChangeChecker {
     const views = () => core.viewContext(clock.nowMs());
     const children = () => [...core.state.children.keys()].map((name) => childView(name, views()));
     const checker = new RequestChecker({ ...this.#components, driver: { core }, children }, null);
+    const changed = new Set<string>();
     const tryPart = async (part: ClientRequest) => {
-      const services = new Set<string>();
+      const services = new Set(
+        partsOf(part).flatMap((one) => (one.type === 'applyService' ? one.name : [])),
+      );
       const refusal = checker.precheck(part);
       const prepared = refusal && !refusal.ok ? refusal : await checker.prepare(part, isDryRun);
       if (!prepared.ok) return { request: part, services, result: prepared };
@@ -120,14 +125,13 @@ export class ChangeChecker {
       const { answer, changedServices } = apply(core.state, { command, atMs: clock.nowMs() });
       await nextTurn(); // a large change must not delay heartbeats
       const result = must(answer, 'an answer');
-      // What an unchanged part would seem to do is the rest of an earlier change.
-      for (const one of hasChanged(result) ? partsOf(part) : [])
-        if (one.type === 'applyService') services.add(one.name);
+      for (const key of hasChanged(result) ? services.union(changedServices) : changedServices)
+        changed.add(key);
       return { request, services: services.union(changedServices), result };
     };
     const tried = [];
     for (const [at, part] of requests.entries()) {
-      query.beforePart?.(at, views());
+      query.beforePart?.(at, views(), driver.core.state);
       tried.push(await tryPart(part));
     }
     for (const [at, { result }] of tried.entries())
@@ -147,6 +151,7 @@ export class ChangeChecker {
     const parts = tried.map(({ request }) => request);
     return {
       core,
+      changed,
       unchecked,
       change: { type: 'applyChange', parts, followUps: conversions, inactive, basis, triedAt },
       results: tried.map(({ result }) => result),

@@ -146,7 +146,8 @@ export interface ResourceKind<
   /** The fields that a rollback has filled in, now and after this is applied. */
   compareRestored?(
     declaration: Declaration<Stored>,
-    context: ViewContext,
+    state: OrchestratorState,
+    next: OrchestratorState,
   ): { readonly before: object; readonly after: object } | undefined;
   /** A warning to show before the declaration is applied, or null if there is none. */
   warning?(declaration: Declaration<Stored>, context: ViewContext): string | null;

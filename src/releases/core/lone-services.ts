@@ -87,17 +87,17 @@ export function renderLoneRelease(
 
 /**
  * The contents that a rollback has restored, and those that the service gets if it is applied as
- * `declared`. Undefined unless a rollback is in force and they differ.
+ * `declared`, with the configs in `next`. Undefined unless a rollback is in force and they differ.
  */
 export function compareRestoredContents(
   state: OrchestratorState,
   service: ServiceRecord,
-  declared: ServiceSpec,
+  { declared, next }: { readonly declared: ServiceSpec; readonly next: OrchestratorState },
 ) {
   const { cause = 'apply' } = entriesOf(state, subjectOf(service)).at(-1) ?? {};
   if (cause === 'apply' || service.application !== undefined) return undefined;
   const pick = ({ blobs, env, files }: ServiceSpec) => ({ env, files, ...(blobs && { blobs }) });
   const before = pick(must(service.specs.get(service.generation), 'current spec'));
-  const after = pick(previewContents(state, declared, namespaceOf(service.key)));
+  const after = pick(previewContents(next, declared, namespaceOf(service.key)));
   return isEqual(before, after) ? undefined : { before, after };
 }

@@ -39,9 +39,9 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
     const service = context.state.services.get(name);
     return service ? serviceView(service, context) : null;
   },
-  compareRestored({ name, spec }, { state }) {
+  compareRestored({ name, spec }, state, next) {
     const service = findOwnService(state, name);
-    return service && compareRestoredContents(state, service, spec);
+    return service && compareRestoredContents(state, service, { declared: spec, next });
   },
   warning({ name, spec }, { state }) {
     const service = findOwnService(state, name);

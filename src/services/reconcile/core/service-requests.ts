@@ -111,7 +111,7 @@ export const storeService: RequestHandler<'applyService'> = (state, request, cha
   const withoutCount = (one: ServiceSpec) => (isForEachPlace(one) ? one : { ...one, replicas: 0 });
   const isSame =
     isEqual(withoutCount(declared), withoutCount(spec)) &&
-    !compareRestoredContents(state, service, spec);
+    !compareRestoredContents(state, service, { declared: spec, next: state });
   if (isSame && !scaled && isEqual(service.labels, labels))
     return ok({ effect: 'unchanged', name });
   takeVolumes(state, name, spec);
