@@ -185,7 +185,7 @@ export async function submit(
   return showOutcome(request, await request.backend.submit(write, idempotencyKey(request)));
 }
 
-/** Throws a refusal. A change of several parts answers with its first part, or its first refusal. */
+/** Throws a refusal. A change of several parts answers with its first refusal or result. */
 export function showOutcome(request: FastifyRequest, answer: RequestResult): RequestOutcome {
   const parts = (answer.ok && answer.value.results) || [];
   const outcome = parts.find(({ ok }) => !ok) ?? parts[0] ?? answer;

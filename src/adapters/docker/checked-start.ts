@@ -8,8 +8,7 @@
 
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
-import { isReserved, KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
-import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { isReserved, KERNEL_FOLDERS, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ContainerSpec } from '../shared/containers/container-settings.ts';
 import { describeReplacement, mayCoverReserved } from '../shared/containers/kernel-mounts.ts';
 import type { EngineApi, StartOutcome } from './engine/engine-api.ts';

@@ -8,8 +8,7 @@
 import { readlink } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
-import { CGROUP_FOLDER, isInReservedTree } from '../../core/model/spec/kernel-paths.ts';
-import { partsOf } from '../../core/model/spec/paths.ts';
+import { CGROUP_FOLDER, isInReservedTree, partsOf } from '../../core/model/spec/paths.ts';
 import { systemCode } from '../../io/system-code.ts';
 import { lookUpOnHost } from '../shared/containers/container-mounts.ts';
 

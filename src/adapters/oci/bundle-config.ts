@@ -8,8 +8,7 @@ import { release } from 'node:os';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { UNLIMITED } from '../../core/model/spec/engine-options.ts';
-import { KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
-import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { KERNEL_FOLDERS, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { readField } from '../../formats/proc-fields.ts';
 import { type BindMount, tmpfsOf } from '../shared/containers/container-mounts.ts';
 import {

@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { must } from '../../core/base/assert.ts';
-import { isInReservedTree, KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
+import { isInReservedTree, KERNEL_FOLDERS } from '../../core/model/spec/paths.ts';
 import { O_PATH } from '../shared/containers/container-subpaths.ts';
 import { findInstalled, SYSCALLS } from './machine-support.ts';
 import type { BundleMount } from './mount-points.ts';

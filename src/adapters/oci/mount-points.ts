@@ -7,7 +7,7 @@
 
 import { closeSync } from 'node:fs';
 import { CodedError } from '../../core/model/errors.ts';
-import { isReserved, KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
+import { isReserved, KERNEL_FOLDERS } from '../../core/model/spec/paths.ts';
 import { describeReplacement, mayCoverReserved } from '../shared/containers/kernel-mounts.ts';
 import { ContainerRoot } from './container-root.ts';
 

@@ -8,7 +8,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { chmod, chown, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { KERNEL_FOLDERS } from '../../core/model/spec/kernel-paths.ts';
+import { KERNEL_FOLDERS } from '../../core/model/spec/paths.ts';
 import { removeFolder } from '../../io/remove-folder.ts';
 
 /** Call this before unmounting, so that a crash in between cannot skip the replacement. */

@@ -44,11 +44,11 @@ export interface RequestHooks {
     context?: PreparationContext,
   ): Promise<Result<ClientRequest, RequestRefusal>>;
   /** The conversions that are due in a copy of the state, by project. Null if one has failed. */
-  findConversions?(state: OrchestratorState): Promise<ReadonlyMap<string, Conversion | null>>;
+  findConversions?(state: OrchestratorState): Promise<ReadonlyMap<string, DueConversion | null>>;
 }
 
 /** Brings a per-site project up to date with the labels and values of its sites. */
-export interface Conversion {
+export interface DueConversion {
   readonly request: ClientRequest;
   readonly warning?: string | undefined;
 }

@@ -1,7 +1,6 @@
-/** Which mounts may cover the paths of `kernel-paths.ts`. */
+/** Which mounts may cover the kernel's paths in a container (`isReserved`). */
 import { statSync } from 'node:fs';
-import { isInReservedTree } from '../../../core/model/spec/kernel-paths.ts';
-import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
+import { isInReservedTree, toAbsolutePath } from '../../../core/model/spec/paths.ts';
 
 /**
  * Whether a host mount may cover a reserved path: a single file, or one of the kernel's folders. In

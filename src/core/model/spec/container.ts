@@ -7,8 +7,15 @@ import { forManifests } from '../compatibility.ts';
 import { tmpfsOptionsSchema } from './engine-options.ts';
 import { memorySchema } from './fields.ts';
 import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
-import { isInReservedTree, isReserved, KERNEL_FOLDERS } from './kernel-paths.ts';
-import { describePathProblem, findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
+import {
+  describePathProblem,
+  findPathProblem,
+  isInReservedTree,
+  isReserved,
+  KERNEL_FOLDERS,
+  pathSchema,
+  toAbsolutePath,
+} from './paths.ts';
 
 export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
 export type ImagePullPolicy = (typeof IMAGE_PULL_POLICIES)[number];
@@ -133,7 +140,7 @@ interface MountedFields {
 /**
  * Validates the paths of volumes, artifacts and other files as mount points
  * (paths/no-engine-syntax). Specs of other runtimes are skipped, because only containers mount
- * these paths. The node refuses the other mounts over the kernel's paths, which depend on its files.
+ * these paths. Only the node can tell whether another host mount may cover a kernel path.
  */
 export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
   if (spec.runtime !== 'container') return [];

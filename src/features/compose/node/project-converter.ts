@@ -12,7 +12,7 @@ import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
-import type { Conversion, RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
+import type { DueConversion, RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { findEntriesInUse } from '../../../services/applications/core/earlier-conversions.ts';
@@ -87,15 +87,15 @@ export class ProjectConverter {
     state: OrchestratorState,
     application: string,
     signal?: AbortSignal,
-  ): Promise<Conversion | null> {
+  ): Promise<DueConversion | null> {
     if (findStaleSites(state, application).length === 0) return null;
     const { convertStaleSites } = await import('../core/convert-sites.ts');
     return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
   }
 
   /** Implements `RequestHooks.findConversions`. */
-  async convertAll(state: OrchestratorState): Promise<Map<string, Conversion | null>> {
-    const all = new Map<string, Conversion | null>();
+  async convertAll(state: OrchestratorState): Promise<Map<string, DueConversion | null>> {
+    const all = new Map<string, DueConversion | null>();
     for (const { name } of listProjects(state))
       try {
         const one = this.#backOffs.has(name) ? null : await this.convertStale(state, name);
