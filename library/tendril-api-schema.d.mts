@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 296d2d07a1a129d031ba80d0e4537641fb0d71ee7af271cd9e23d4710d12bb4f
+// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
