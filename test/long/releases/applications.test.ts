@@ -69,8 +69,10 @@ test('a project is built, seeded, updated, and operated at its offline site', as
   await write('files/prices', 'seeded prices\n');
   await writeProject({ db, web, old: { ...printing('/dev/null'), image: BASE } });
   expect(await run('root', ...APPLY, '--yes')).toContain('application/shop is running\n');
-  expect(await run('root', 'logs', 'shop')).toMatch(
-    /^ulm\/shop-db-\S+ +\| seeded prices\nulm\/shop-web-\S+ +\| first page\n$/,
+  // The lines are in the order of time, and the members start together.
+  const lines = (await run('root', 'logs', 'shop')).trimEnd().split('\n');
+  expect(lines.sort().join('\n')).toMatch(
+    /^ulm\/shop-db-\S+ +\| seeded prices\nulm\/shop-web-\S+ +\| first page$/,
   );
   expect(await run('root', 'apply', '-f', 'shop')).toBe('application/shop unchanged\n');
   await untilVersion(1);
