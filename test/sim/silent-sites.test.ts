@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { noticesOf } from '../../src/core/model/views/notices.ts';
 import { AlertTable } from '../../src/features/alerts/core/alerts.ts';
+import { hasCauseEnded } from '../../src/features/alerts/core/causes.ts';
 import { activeAlertOf, describeAlert } from '../../src/features/alerts/core/problems.ts';
 import { findRolloutDelay } from '../../src/services/waves/cli/rollout-progress.ts';
 import { Scenario } from './scenario.ts';
@@ -45,8 +46,15 @@ describe.each([
     expect(fleet.application).toMatchObject({ phase: 'UPDATING', failedUpdate: null });
     expect(noticesOf(fleet.services)?.map(({ text }) => text)).toEqual([reason, reason]);
     expect(alertsOf(fleet)).toEqual([`application shop has an unconfirmed release: ${reason}`]);
+    const haveEnded = () =>
+      [...fleet.context.state.part(AlertTable).problems.values()].flatMap((one) =>
+        one.type === 'UpdateUnconfirmed' ? hasCauseEnded(one, fleet.context) : [],
+      );
+    expect(haveEnded()).toEqual([false]);
     fleet.reconnect(a);
-    await fleet.run(150);
+    await fleet.run(45);
+    expect(haveEnded()).toEqual([true]); // its notification still waits for a lasting recovery
+    await fleet.run(105);
     expect([fleet.running(), fleet.view.state]).toEqual([`${a}:22 ${b}:22 ${c}:22`, 'complete']);
     expect(alertsOf(fleet)).toEqual([]);
   });

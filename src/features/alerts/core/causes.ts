@@ -4,6 +4,7 @@
  */
 
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { silentSitesOf } from '../../../services/rollouts/core/silent-sites.ts';
 import { healthOfService, isServiceReady } from '../../../services/sites/core/site-health.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { entriesAt, SiteReleases } from '../../../services/sites/core/site-releases.ts';
@@ -32,9 +33,14 @@ export function hasCauseEnded(problem: Problem, context: ViewContext): boolean {
   if (level !== 0) return false;
   if (type === 'SiteOffline' || type === 'NodeOffline')
     return context.observations.hasSession(name);
+  const { state } = context;
+  const service = state.services.get(name);
+  if (type === 'UpdateUnconfirmed') {
+    const services = [...state.servicesOfApplication(name), ...(service ? [service] : [])];
+    return silentSitesOf(state, services).length === 0;
+  }
   // A program that keeps crashing is ready between its crashes.
   const isDown = type === 'ServiceDown' && !reason.startsWith(CRASH_LOOP);
-  const service = context.state.services.get(name);
   if (!service || !(isDown || type === 'UpdateFailed')) return false;
   return sources.every((site) => {
     if (site === OWN_SOURCE) return !isDown && !findFailedUpdate(service, false, context);
