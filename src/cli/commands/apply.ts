@@ -115,8 +115,10 @@ export async function applyAndWait(
     // The change has been made, so a failed read must not fail the command.
     shell.stderr.write(await warnOfUnprotected(client, programs).catch(() => ''));
   }
-  if (awaited.length > 0 && !flags.allowSkipped)
-    await (await import('../require-all-sites.ts')).requireAllSites(client, awaited);
+  if (awaited.length === 0 || flags.allowSkipped) return;
+  const { requireAllSites } = await import('../require-all-sites.ts');
+  const sites = namesOf('Site');
+  await requireAllSites(client, awaited, sites.length === results.length ? sites : undefined);
 }
 
 interface AppliedResources {

@@ -76,4 +76,6 @@ test('a declared site that has not joined is named', OPTIONS, async () => {
     stderr: expect.stringContaining('service/clock: graz: the site has not joined'),
   });
   expect(await apply('Service', 'clock', spec, '--allow-skipped')).toMatchObject({ exitCode: 0 });
+  const ofOther = await apply('Site', 'ulm', { values: { VAT: '19', UNUSED: '1' } });
+  expect(ofOther).toMatchObject({ exitCode: 0 });
 });
