@@ -18,6 +18,7 @@ import type { ErrorCode } from '../core/model/errors.ts';
 import type {
   CaHistory,
   Endorsement,
+  IdentityOffer,
   IssuedCertificates,
   JoinResponse,
   RenewResponse,
@@ -98,6 +99,7 @@ export interface ReplicaGroup {
   renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates>;
   secrets(peer: ReplicaPeer): Promise<SealedSecrets>;
   move(peer: ReplicaPeer, body: unknown): Promise<void>;
+  shareParentIdentity(offer: IdentityOffer): Promise<void>;
   /** Adds a record to the audit trail that a former leader could not commit. */
   record(pending: PendingAction): Promise<void>;
 }

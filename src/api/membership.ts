@@ -15,6 +15,7 @@ export const JOIN_ERRORS: readonly ErrorCode[] = [
   'wrong_name',
   'name_reserved',
   'name_taken',
+  'key_revoked',
   'clock_skew',
 ];
 

@@ -49,6 +49,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   wrong_name: 'refused',
   name_reserved: 'refused',
   name_taken: 'refused',
+  key_revoked: 'refused',
   not_a_member: 'refused',
   certificate_refused: 'refused',
   conflict: 'refused',

@@ -19,7 +19,6 @@ import { silentLogger } from '../ports/logger.ts';
 import { readParentUrls } from './documents.ts';
 import {
   join,
-  noteSharedKey,
   openMembership,
   type ParentInfo,
   type ParentMembership,
@@ -169,7 +168,7 @@ it('forgets the replicas of a former parent', async () => {
   expect(await readParentUrls(store)).toEqual([]);
 });
 
-it('rejoins with a new key, unless it is still a member or other voters share the key', async () => {
+it('rejoins with a new key, unless it is still a member', async () => {
   const rejoinsWithSameKey = async (isRemoved: boolean, token = first.token()) => {
     const before = await readMemberKey(store);
     if (isRemoved) first.children.clear();
@@ -186,8 +185,9 @@ it('rejoins with a new key, unless it is still a member or other voters share th
   expect(await rejoinsWithSameKey(true, token)).toBe(false);
   // As after a power cut before the profile was stored.
   expect(await rejoinsWithSameKey(false, token)).toBe(true);
-  await noteSharedKey(store);
-  expect(await rejoinsWithSameKey(true)).toBe(true);
+  // Release 0.1.0 has left this note at a site with several voters, which then kept its key.
+  await store.write('member-key-shared', new TextEncoder().encode('yes'));
+  expect(await rejoinsWithSameKey(true)).toBe(false);
 });
 
 it('does not join with its spent token after a power cut in the middle of a demotion', async () => {

@@ -48,8 +48,6 @@ import { CERTIFICATE, KEY, PARENT_CA, updateOwnSpares } from './up/own-documents
 import { optional, readProfile, writeProfile } from './up/profile.ts';
 
 const NEXT_KEY = 'next-member-key.pem';
-/** Exists once another voter of this cluster has the member key too. */
-const SHARED_KEY_NOTE = 'member-key-shared';
 /** The errors of a request to an address at which the parent no longer is. */
 const ADDRESS_ERRORS: readonly string[] = ['unreachable', 'wrong_ca'];
 
@@ -82,14 +80,7 @@ export async function readMemberKey(store: Store): Promise<string> {
 
 /** Makes the next `join` use a new key. Until that succeeds, the present identity stays intact. */
 async function prepareNextKey(store: Store): Promise<void> {
-  if ((await readNextKey(store)) === null)
-    await writeText(store, NEXT_KEY, await addKey(await readMemberKey(store)));
-}
-
-/** Keeps `rejoin` from replacing a key that the other voters would go on using. */
-export async function noteSharedKey(store: Store): Promise<void> {
-  if ((await readText(store, SHARED_KEY_NOTE)) === null)
-    await writeText(store, SHARED_KEY_NOTE, 'yes');
+  await writeText(store, NEXT_KEY, await addKey(await readMemberKey(store)));
 }
 
 /**
@@ -97,8 +88,7 @@ export async function noteSharedKey(store: Store): Promise<void> {
  * A machine that is still a member keeps its key, since only that key may use its name.
  */
 export async function rejoin(store: Store, request: JoinParameters): Promise<ParentInfo> {
-  if ((await readText(store, SHARED_KEY_NOTE)) !== null) return join(store, request);
-  await prepareNextKey(store);
+  if ((await readNextKey(store)) === null) await prepareNextKey(store);
   try {
     return await join(store, request);
   } catch (error) {
@@ -174,6 +164,17 @@ interface JoinParameters {
  * joins as the same member. The certificate is stored afterwards.
  */
 export async function join(store: Store, request: JoinParameters): Promise<ParentInfo> {
+  try {
+    return await requestJoin(store, request);
+  } catch (error) {
+    // The machine was removed after a join whose response it has missed.
+    if (!(error instanceof CodedError && error.code === 'key_revoked')) throw error;
+    await prepareNextKey(store);
+    return requestJoin(store, request);
+  }
+}
+
+async function requestJoin(store: Store, request: JoinParameters): Promise<ParentInfo> {
   const { joinParent } = await import('../adapters/tls/join-client.ts');
   const nextKeyPem = await readNextKey(store);
   const keyPem = nextKeyPem ?? (await readMemberKey(store));

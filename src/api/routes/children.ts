@@ -284,7 +284,7 @@ function revocationRoute(
         summary:
           "Refuses a cluster's key and join tokens, but keeps its name, instances and volumes",
         description:
-          'Its Site then has an `exposure`. A new token for its name admits a replacement.',
+          'Also disarms the enrolment token on its card, and replaces its automatic certificates. Its Site then has an `exposure`, which lists all this. A new token for its name admits a replacement.',
         tags,
         params,
         response: { 200: outcomeSchema },
@@ -293,7 +293,8 @@ function revocationRoute(
     },
     (request, reply) => {
       const { name } = request.params;
-      return write(request, reply, '/revocation', name, { type: 'revokeSite', child: name });
+      const revocation = { type: 'revokeSite', child: name, coversCard: true } as const;
+      return write(request, reply, '/revocation', name, revocation);
     },
   );
 }

@@ -5,6 +5,7 @@
 
 import type { FastifyRequest } from 'fastify';
 import {
+  identityOfferSchema,
   issuedCertificatesSchema,
   replicaJoinRequestSchema,
   replicaJoinResponseSchema,
@@ -19,11 +20,17 @@ import { authenticatedPeer, JOIN_ERRORS, requireVoter } from '../membership.ts';
 import { emptySchema, nameParamsSchema, outcomeSchema, replicaRoleBodySchema } from '../schemas.ts';
 
 const tags = ['replicas'];
+const forVoters = {
+  access: 'certificate',
+  checksSenderFirst: true,
+  errors: ['certificate_refused', 'not_a_member', 'forbidden', 'unavailable'],
+} as const;
 
 export function replicaRoutes(api: Api, group: ReplicaGroup): void {
   userRoutes(api, group);
   joinRoute(api, group);
   memberRoutes(api, group);
+  parentIdentityRoute(api, group);
   api.post(
     '/v1/replicas/audit',
     {
@@ -35,11 +42,7 @@ export function replicaRoutes(api: Api, group: ReplicaGroup): void {
         body: pendingActionSchema,
         response: { 200: emptySchema },
       },
-      config: {
-        access: 'certificate',
-        checksSenderFirst: true,
-        errors: ['certificate_refused', 'not_a_member', 'forbidden', 'unavailable'],
-      },
+      config: forVoters,
     },
     ({ body }) => group.record(body).then(() => ({})),
   );
@@ -163,6 +166,27 @@ function memberRoutes(api: Api, group: ReplicaGroup): void {
       const peer = certified(request);
       await group.move(peer, request.body);
       return { effect: 'changed' as const, name: peer.name };
+    },
+  );
+}
+
+function parentIdentityRoute(api: Api, group: ReplicaGroup): void {
+  api.post(
+    '/v1/replicas/parent-identity',
+    {
+      onRequest: async (request) => requireVoter(request, group, 'share keys'),
+      schema: {
+        operationId: 'shareParentIdentity',
+        summary: 'Passes the key with which a voter has joined the parent to the other voters',
+        tags,
+        body: identityOfferSchema,
+        response: { 200: emptySchema },
+      },
+      config: forVoters,
+    },
+    async (request) => {
+      await group.shareParentIdentity(request.body);
+      return {};
     },
   );
 }

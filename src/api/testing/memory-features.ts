@@ -71,6 +71,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createEnrolmentApi({
       enrol: fail,
       list: () => ({ items: [], overflowingTokens: [] }),
+      tokenOf: () => undefined,
       self: () => ({ url: 'https://root:7443', caFingerprint: '0'.repeat(64) }),
     }),
     createGitApi({

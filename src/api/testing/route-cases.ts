@@ -408,6 +408,7 @@ const MACHINE_ROWS = [
     'POST /v1/replicas/secrets',
     'POST /v1/replicas/move',
     'POST /v1/replicas/audit',
+    'POST /v1/replicas/parent-identity',
     'POST /v1/replicas/upgrade',
   ].map((route) => row(route, 'members')),
 ];

@@ -110,7 +110,15 @@ function allComponents(): RigOptions {
   const member = { peerOf: () => null, join: fail, renew: fail };
   return {
     admission: { ...member, caPem: '' },
-    group: { ...member, view: fail, checkMember: fail, secrets: fail, move: fail, record: fail },
+    group: {
+      ...member,
+      view: fail,
+      checkMember: fail,
+      secrets: fail,
+      move: fail,
+      shareParentIdentity: fail,
+      record: fail,
+    },
     oidc: { issuer: 'https://login.example.org', clientId: 'tendril' },
   };
 }

@@ -154,6 +154,11 @@ const table = {
     message: 'The name is taken',
     hint: 'Choose another name with --name, or remove the old node first: tendril node remove NAME.',
   },
+  key_revoked: {
+    status: 403,
+    message: "This machine's key was revoked",
+    hint: 'Upgrade Tendril on the machine, which then joins with a new key, or give it an empty data directory.',
+  },
   clock_skew: {
     status: 400,
     message: 'The clocks of the two machines are too far apart',

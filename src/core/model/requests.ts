@@ -153,7 +153,12 @@ export type ClientRequest =
       readonly child?: string | undefined;
     }
   /** Refuses the key of a site, which keeps its name, its instances and its volumes. */
-  | { readonly type: 'revokeSite'; readonly child: string }
+  | {
+      readonly type: 'revokeSite';
+      readonly child: string;
+      /** Also ends the other tokens on its card. Absent in entries of protocol 1. */
+      readonly coversCard?: true | undefined;
+    }
   /** Ends the membership of a child. Its certificate is refused, and its instances are replaced. */
   | {
       readonly type: 'removeChild';
@@ -183,6 +188,8 @@ export type ClientRequest =
       readonly publicKeyFingerprint: string;
       readonly tokenId: string;
       readonly secretHash: string;
+      /** See admission/ended-keys-stay-out. Absent in entries of protocol 1. */
+      readonly refusesEndedKey?: true | undefined;
     }
   /**
    * A replica of this orchestrator joins with a token. If `works` is set, its process also runs
@@ -198,6 +205,7 @@ export type ClientRequest =
       readonly publicKeyFingerprint: string;
       readonly tokenId: string;
       readonly secretHash: string;
+      readonly refusesEndedKey?: true | undefined;
     }
   /** Sets the desired role of the replica on this node. */
   | { readonly type: 'setReplicaRole'; readonly name: string; readonly role: ReplicaRole }

@@ -127,7 +127,11 @@ export class ReplicaJoinHandler<Sealed> {
     // Sign before committing, because signing fails for names that a certificate cannot contain,
     // and no record may remain in that case.
     const issued = await signer.issue({ csrPem, id, name, serverNames, nowMs });
-    const registered = await records.submit({ type: 'registerReplica', ...replicaRequest });
+    const registered = await records.submit({
+      type: 'registerReplica',
+      ...replicaRequest,
+      refusesEndedKey: true,
+    });
     if (!registered.ok)
       throw new CodedError(registered.error.code, registered.error.what, registered.error.details);
     const others = this.#components.group().filter((one) => one.id !== id);

@@ -52,7 +52,7 @@ export function createChildJoinService(
         token: (request) => findToken(core.state, request),
         child: (child) => core.state.children.get(child)?.record,
         register: ({ nowMs: _, ...request }) =>
-          driver.submit({ type: 'registerChild', ...request }),
+          driver.submit({ type: 'registerChild', ...request, refusesEndedKey: true }),
       },
     },
     joinHandlerInit(profile),
@@ -134,6 +134,10 @@ export function createReplicaJoinService(
     renew: (peer, body) => rejections.watch(handler.renew(peer, body), peer.name),
     secrets: (peer) => handler.secrets(peer),
     move: (peer, body) => handler.move(peer, body),
+    async shareParentIdentity(offer) {
+      const outcome = await driver.submit({ type: 'shareParentIdentity', ...offer });
+      if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
+    },
     record: (pending) => submitPending(driver, pending),
   };
 }

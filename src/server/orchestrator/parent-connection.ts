@@ -9,7 +9,7 @@ import type { Tunnel } from '../../adapters/streams/tunnel.ts';
 import { openText, publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import type { MachineLoop } from '../../async/machine-loop.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Endorsement } from '../../core/model/messages/join.ts';
+import type { Endorsement, IdentityOffer } from '../../core/model/messages/join.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { specsFromParent } from '../../drivers/packing/packed-specs.ts';
@@ -49,6 +49,7 @@ export class ParentConnection implements Subsystem {
   readonly #components: ParentConnectionComponents;
   readonly #init: Omit<MembershipInit, 'parent'>;
   #membership: ParentMembership | null = null;
+  readonly #shared: SharedIdentity;
   #endorsements: ClusterEndorsements | null = null;
   #learnedUrls: readonly string[] = [];
 
@@ -56,6 +57,7 @@ export class ParentConnection implements Subsystem {
   constructor(components: ParentConnectionComponents, init: Omit<MembershipInit, 'parent'>) {
     this.#components = components;
     this.#init = init;
+    this.#shared = new SharedIdentity(components, () => this.#endorsements?.refresh());
     components.events.on('stateChanged', () => this.#learnUrlsFromLog());
   }
 
@@ -77,6 +79,11 @@ export class ParentConnection implements Subsystem {
     return this.#membership === null && this.#components.core.state.upstream !== null;
   }
 
+  /** See `SharedIdentity.offer`. */
+  offerIdentity(): IdentityOffer | null {
+    return this.#membership && this.#shared.offer(this.#membership.identity);
+  }
+
   /**
    * Connects to the parent if this replica holds the identity for it. Otherwise, call this again
    * once the identity has been stored.
@@ -85,7 +92,7 @@ export class ParentConnection implements Subsystem {
     const { core, driver, events, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
-    const shared = new SharedIdentity(this.#components, () => this.#endorsements?.refresh());
+    const shared = this.#shared;
     const membership = await openMembership(this.#components, {
       ...this.#init,
       parent,

@@ -39,7 +39,6 @@ import type { Store } from '../../ports/store.ts';
 import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import { readTogether, writeText, writeTogether } from '../documents.ts';
 import {
-  noteSharedKey,
   parentIdentitySchema,
   readParentIdentity,
   removeParentIdentity,
@@ -337,7 +336,6 @@ export class ReplicaIdentity {
       caKeyPem: this.#caKeys.join(''),
       parent: await readParentIdentity(this.#store),
     };
-    if (secrets.parent) await noteSharedKey(this.#store);
     return sealFor(publicKeyPem, JSON.stringify(secrets));
   }
 
@@ -350,7 +348,6 @@ export class ReplicaIdentity {
       const { caKeyPem, parent } = readSecrets(openSealed(this.#keyPem, sealed));
       if (keysOf(caKeyPem).length < generationOf(this.#latest))
         throw new CodedError('unavailable', 'the other voter has missed a rotation');
-      if (parent) await noteSharedKey(this.#store);
       if (parent) await writeParentIdentity(this.#store, parent);
       this.#useCaKeys(caKeyPem);
       await writeTogether(this.#store, { [SECRETS]: sealCaKey(this.#keyPem, caKeyPem) });

@@ -14,6 +14,7 @@ import type { MachineLoop, ProbeHandle } from '../../async/machine-loop.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
+  type IdentityOffer,
   type IssuedCertificates,
   issuedCertificatesSchema,
   sealedSchema,
@@ -146,8 +147,15 @@ export class ReplicaMaintenance implements Subsystem {
       this.#presentsWrongRole() ||
       this.#isAnnouncementDue() ||
       this.#isKeyUnconfirmed() ||
-      this.#needsNewKey()
+      this.#needsNewKey() ||
+      this.#identityToShare() !== null
     );
+  }
+
+  /** A voter that has joined the parent again is the only one with the cluster's new key. */
+  #identityToShare(): IdentityOffer | null {
+    const { group, parent } = this.#components;
+    return group.isVoter && group.otherVoters.length > 0 ? parent.offerIdentity() : null;
   }
 
   #isKeyUnconfirmed(): boolean {
@@ -233,6 +241,11 @@ export class ReplicaMaintenance implements Subsystem {
     }
     if (this.#presentsWrongRole()) await this.#exchangeCertificate();
     if (this.#isAnnouncementDue()) await this.#announce();
+    const offer = this.#identityToShare();
+    if (offer)
+      await this.#tellLeader({ type: 'shareParentIdentity', ...offer }, (leader) =>
+        this.#ask(leader, '/v1/replicas/parent-identity', offer),
+      );
   }
 
   #presentsWrongRole(): boolean {

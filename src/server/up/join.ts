@@ -4,6 +4,7 @@
  * that it should rejoin, for example because the node was removed. A different address needs no
  * token, as long as the same authority responds there (ADR 0083).
  */
+import { addKey } from '../../adapters/tls/key-ring.ts';
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { canShareLog } from '../../core/model/protocol-version.ts';
@@ -13,7 +14,12 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import { checkParentAt, join, rejoin } from '../membership.ts';
 import { checkShared } from '../replica/log.ts';
-import { isWithoutCaKey, readReplicaKey, storeJoined } from '../replica/replica-identity.ts';
+import {
+  isWithoutCaKey,
+  readReplicaKey,
+  storeJoined,
+  writeReplicaKey,
+} from '../replica/replica-identity.ts';
 import { parseListen, portUrl } from './listen.ts';
 import { optional, type Profile } from './profile.ts';
 
@@ -92,7 +98,7 @@ export async function joinAsReplica(
   if (group && (token === undefined || group.joinedWith === idOf(token))) return profile;
   if (token === undefined) throw tokenMissing(at, role);
   const { joinGroup } = await import('../../adapters/tls/join-client.ts');
-  const answer = await joinGroup({
+  const request = {
     at,
     broker: profile.broker,
     caFingerprint,
@@ -101,10 +107,16 @@ export async function joinAsReplica(
     name,
     role,
     works,
-    keyPem: await readReplicaKey(store),
     url: portUrl(profile, parseListen(profile.listen).port),
     serverNames: [...serverNames(profile.advertise)],
     clock,
+  };
+  const keyPem = await readReplicaKey(store);
+  const answer = await joinGroup({ ...request, keyPem }).catch(async (error: unknown) => {
+    if (!(error instanceof CodedError && error.code === 'key_revoked')) throw error;
+    const nextKeyPem = await addKey(keyPem);
+    await writeReplicaKey(store, nextKeyPem);
+    return joinGroup({ ...request, keyPem: nextKeyPem });
   });
   if (!canShareLog(answer.protocol))
     throw new CodedError(

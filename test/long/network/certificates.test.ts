@@ -16,7 +16,7 @@ let tree: Deployment;
 let pebble: Pebble;
 
 beforeAll(async () => {
-  pebble = await startPebble({ httpPort, dnsPorts: [dnsPort], delegated: ['ulm', 'jena'] });
+  pebble = await startPebble({ httpPort, dnsPorts: [dnsPort], delegated: ['ulm', 'jena', 'bonn'] });
   const dns = ['--dns', `127.0.0.1:${dnsPort}`, '--dns-zone', DNS_ZONE];
   tree = await startDeployment({ flags: (name) => (name === 'root' ? dns : []) });
   await Promise.all(['ulm', 'jena'].map((name) => tree.addOrchestrator(name, 'root', true)));
@@ -111,6 +111,25 @@ test('certificates/lost-key-replaced: a revoked site loses its certificate, and 
   await revoked(jena);
   expect(await pebble.statusOf(ulm)).toBe('Valid');
   expect(await serialOf(ULM)).toBe(ulm);
+});
+
+test('sites/end-reaches-root: a site below a region loses its certificate too', async () => {
+  const host = 'bonn.example.test';
+  await tree.addOrchestrator('south', 'root', false);
+  await tree.addOrchestrator('bonn', 'south', true);
+  const port = await freePort();
+  await tree.apply('root', 'kiosk', {
+    ...WEB_SPEC,
+    replicas: 'per-site',
+    publish: [{ host, tls: 'auto', at: ['south/bonn'], port, httpPort: 'none' }],
+  });
+  const before = await serialOf(host);
+  await get(host, port);
+  const { stdout } = await tree.cli('--context', 'root', 'site', 'revoke', 'south/bonn');
+  expect(stdout).toMatch(/keys it has held:\s+bonn\.example\.test/);
+  await revoked(before);
+  expect(await pebble.statusOf(await serialOf(host, before))).toBe('Valid');
+  await Promise.all(['south', 'bonn'].map((name) => tree.node(name).stop()));
 });
 
 test('a crash and a rotation keep a certificate, and renew replaces it', async () => {

@@ -45,6 +45,8 @@ export const treeLimits = {
   reportPartBytes: 128 * 1024,
   /** Revoked keys and tokens that are remembered. Protects the links to sites, which get them. */
   revocations: 256,
+  /** Keys of former members with which no machine may join. Protects the size of snapshots. */
+  endedKeys: 10_000,
   /**
    * Time between two parts of a hello. Protects the memory of the parent, which buffers the parts.
    */

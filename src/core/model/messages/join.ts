@@ -142,6 +142,14 @@ export const sealedSchema = z.object({
 export type SealedSecrets = z.output<typeof sealedSchema>;
 
 export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames, succession });
+/** The identity with which a voter has joined its cluster's parent again, for the other voters. */
+export const identityOfferSchema = z.object({
+  formerKey: boundedString(64),
+  sealed: z.string(),
+  /** The revision of the authority's state in which the voter has missed its key. */
+  revision: z.int(),
+});
+export type IdentityOffer = z.output<typeof identityOfferSchema>;
 export const replicaMoveRequestSchema = z.object({
   url: replicaUrl,
   software: boundedString(limits.softwareLength),

@@ -23,8 +23,13 @@ export interface TokenRecord {
   readonly expiresAtMs: number | null;
   /** Set once the expiry no longer depends on the clock (access/expiry-is-final). */
   readonly isExpired?: true | undefined;
-  /** Set on an enrolment token by a restore or a compromise (enrolment/serial-works-once). */
+  /**
+   * Disarms an enrolment token. Set by a restore, a compromise, or the revocation of a site that
+   * may have it on its card (enrolment/serial-works-once).
+   */
   readonly claimsNoSerial?: true | undefined;
+  /** For the approval of a waiting machine: its enrolment token, and whether nobody was asked. */
+  readonly enrolment?: { readonly tokenId: string; readonly isBySerial: boolean } | undefined;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
   /** The only name under which a site, or an approved machine, can join with the token. */
@@ -44,6 +49,14 @@ export interface MemberKey {
   readonly rotation?:
     | { readonly generation: number; readonly firstKey: string; readonly formerKey: string }
     | undefined;
+}
+
+/** The key of a member that was revoked or removed. */
+export interface EndedKey {
+  /** A result of `keyIdOf`. */
+  readonly id: string;
+  /** Set for the last key of a site, whose end the orchestrators above learn of. */
+  readonly site?: { readonly name: string; readonly isRevoked: boolean } | undefined;
 }
 
 /** The key in a certificate. */

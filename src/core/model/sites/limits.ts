@@ -14,6 +14,8 @@ export const siteLimits = {
   listedTasks: 10,
   /** Alerts in the overview of a site. Protects the same as `listedItems`. Newer ones wait. */
   listedAlerts: 50,
+  /** The latest revoked or removed sites in a region's overview. Protects as `listedItems` does. */
+  listedEndedSites: 100,
   /** Characters of a reason in an overview. Protects the same as `listedItems`. */
   reasonLength: 200,
   /**

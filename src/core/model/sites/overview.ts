@@ -66,6 +66,12 @@ export const overviewSchema = z.strictObject({
       .array(z.strictObject({ type: state, name: fullNameSchema, level: count, reason }))
       .check(maxItems(siteLimits.listedAlerts)),
   ),
+  /** The cluster's own sites that it has revoked or removed, each with the id of its last key. */
+  endedSites: z.optional(
+    z
+      .array(z.strictObject({ name: nameSchema, key: printableString(16), isRevoked: z.boolean() }))
+      .check(maxItems(siteLimits.listedEndedSites)),
+  ),
 });
 export type SiteOverview = z.output<typeof overviewSchema>;
 

@@ -1,10 +1,11 @@
 /**
  * The member keys, login tokens and enrolment tokens that were revoked most recently. Sites keep a
- * copy, because a backup cannot know what was revoked after it was taken (ADR 0092).
+ * copy, because a backup cannot know what was revoked after it was taken (ADR 0092). The
+ * orchestrator itself remembers many more keys, in `endedKeys`.
  */
 
 import { limits } from '../../base/limits/limits.ts';
-import { keyIdOf, type MemberKey } from '../../model/messages/membership.ts';
+import { type EndedKey, keyIdOf, type MemberKey } from '../../model/messages/membership.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
 /** Matches a result of `keyIdOf`. The id of a token is shorter. */
@@ -40,14 +41,39 @@ export function isRevokedByParent(state: OrchestratorState, member: MemberKey): 
   return state.queries.some((feature) => feature.parentRevocations?.(state).includes(id));
 }
 
-/** Includes the member's former key, which a backup from just after a rotation still has. */
-export function revokeMemberKey(state: OrchestratorState, member: MemberKey): void {
-  const { publicKeyFingerprint: key, rotation } = member;
-  for (const publicKeyFingerprint of new Set([rotation?.formerKey ?? key, key]))
-    addRevocation(state, keyIdOf({ publicKeyFingerprint }));
+/** Whether a member has had this key when it was revoked or removed. */
+export function hasKeyEnded(state: OrchestratorState, member: MemberKey): boolean {
+  const id = keyIdOf(member);
+  return isRevokedHere(state, member) || state.endedKeys.some((one) => one.id === id);
 }
 
+/** Includes the member's former key, which a backup from just after a rotation still has. */
+export function revokeMemberKey(
+  state: OrchestratorState,
+  member: MemberKey,
+  site?: EndedKey['site'],
+): void {
+  for (const id of keyIdsOf(member)) addRevocation(state, id);
+  endKey(state, member, site);
+}
+
+/** Keeps the key from joining again, without telling the sites. */
+export function endKey(state: OrchestratorState, member: MemberKey, site?: EndedKey['site']): void {
+  const ids = keyIdsOf(member);
+  const ended = ids.map((id) => (site && id === keyIdOf(member) ? { id, site } : { id }));
+  const others = state.endedKeys.filter(({ id }) => !ids.includes(id));
+  state.endedKeys = [...others, ...ended].slice(-limits.endedKeys);
+}
+
+function keyIdsOf({ publicKeyFingerprint: key, rotation }: MemberKey): string[] {
+  const keys = [...new Set([rotation?.formerKey ?? key, key])];
+  return keys.map((publicKeyFingerprint) => keyIdOf({ publicKeyFingerprint }));
+}
+
+/** For a node that a formation sends back, and for the joins in a log of protocol 1. */
 export function removeRevocation(state: OrchestratorState, id: string): void {
   if (state.revocations.includes(id))
     state.revocations = state.revocations.filter((one) => one !== id);
+  if (state.endedKeys.some((one) => one.id === id))
+    state.endedKeys = state.endedKeys.filter((one) => one.id !== id);
 }

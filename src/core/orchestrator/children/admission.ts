@@ -12,15 +12,18 @@
  *  - admission/members-need-no-token: A member of the cluster's own formation joins without a
  *    token, with the key that the formation names (ADR 0025), unless the cluster or its home has
  *    removed that key (ADR 0143).
+ *  - admission/ended-keys-stay-out: No token admits the key of a revoked or removed member, because
+ *    a copy of its card would be admitted with it.
  */
 
 import { isClockSet } from '../../base/clock-history.ts';
 import { ok, type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
+import type { ClientRequest } from '../../model/requests.ts';
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
-import { isRevokedByParent, isRevokedHere } from '../access/revocations.ts';
+import { hasKeyEnded, isRevokedByParent, isRevokedHere } from '../access/revocations.ts';
 import { managedClusterOf } from '../state/queries.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
@@ -103,6 +106,15 @@ export function findToken(
     expiresAtMs: null,
     usesLeft: null,
   };
+}
+
+/** Checks admission/ended-keys-stay-out. `findToken` checks the members of a formation. */
+export function presentsEndedKey(
+  state: OrchestratorState,
+  request: Extract<ClientRequest, { type: 'registerChild' | 'registerReplica' }>,
+): boolean {
+  const { refusesEndedKey = false, tokenId } = request;
+  return refusesEndedKey && tokenId !== NO_TOKEN && hasKeyEnded(state, request);
 }
 
 /** Records the use of a token. */

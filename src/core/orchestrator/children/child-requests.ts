@@ -3,6 +3,7 @@
 import { detachData } from '../../../data/core/removed-children.ts';
 import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { spendSerial } from '../../../services/enrolment/core/state.ts';
+import { noteCard } from '../../../services/sites/core/card-tokens.ts';
 import {
   declaredChildNames,
   describeUndeclaredUse,
@@ -21,13 +22,13 @@ import type { ChildRecord } from '../../model/messages/membership.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { describeStateKind } from '../../model/spec/volume.ts';
 import { STOP_EVENT } from '../../model/views/views.ts';
-import { revokeMemberKey } from '../access/revocations.ts';
+import { endKey, revokeMemberKey } from '../access/revocations.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import { removeReplica, replicaNamed } from '../state/apply-replicas.ts';
 import type { Changes } from '../state/changes.ts';
 import type { ChildState } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { admit, findToken, storeToken, timeForToken } from './admission.ts';
+import { admit, findToken, presentsEndedKey, storeToken, timeForToken } from './admission.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
 import { changeLabels } from './node-labels.ts';
 
@@ -40,6 +41,7 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
   const nowMs = timeForToken(state, presented, atMs);
   const admission = admit({ ...request, nowMs }, presented, member?.record);
   if (!admission.ok) return refuseRequest(admission.error, request.name);
+  if (presentsEndedKey(state, request)) return refuseRequest('key_revoked', request.name);
   if (!member && admission.value.token.name === undefined) {
     const reservation = findReservation(state, request);
     if (reservation !== null) return refuseRequest('name_reserved', reservation);
@@ -50,12 +52,11 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
       `an orchestrator can have at most ${limits.children} nodes and sites`,
     );
   storeToken(state, admission.value.token);
-  if (member) {
-    renewChild(state, member, admission.value.child, changes);
-    return ok({ effect: 'unchanged', name: request.name });
-  }
-  addChild(state, admission.value.child, changes);
-  return ok({ effect: 'created', name: request.name });
+  const former = member?.record;
+  if (member) renewChild(state, member, admission.value.child, changes);
+  else addChild(state, admission.value.child, changes);
+  noteCard(state, request.name, former);
+  return ok({ effect: member ? 'unchanged' : 'created', name: request.name });
 };
 
 /** Why the child needs a token for its name (values/names-need-tokens), or null if it does not. */
@@ -160,15 +161,19 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
 export const removeChild: RequestHandler<'removeChild'> = (state, request, changes) => {
   const { child } = request;
   const member = state.children.get(child);
+  const replicaKey = replicaNamed(state, child);
   const replica = removeReplica(state, child, changes);
   if (replica !== null && !replica.ok) return replica;
+  if (replicaKey) endKey(state, replicaKey);
   // After `removeFormerKey`, only the volumes of a node are left.
   if (!member && !state.volumes.hasAnyAt(child))
     return replica ?? refuseRequest('not_found', `node or site ${child}`);
   if (member) endMembership(state, member, changes);
   returnToSources(state, child, changes);
   detachData(state, request, changes);
-  if (member) revokeMemberKey(state, member.record);
+  const isSite = member?.record.kind === 'cluster' && !member.record.isRevoked;
+  const site = isSite ? { name: child, isRevoked: false } : undefined;
+  if (member) revokeMemberKey(state, member.record, site);
   spendSerial(state, child);
   return ok({ effect: 'deleted', name: child });
 };

@@ -31,7 +31,7 @@ export function renewChild(
 ): void {
   const hadWork = mayHaveWork(member);
   if (member.record.isRevoked) {
-    removeRevocation(state, keyIdOf(record)); // the same box may have turned up again
+    removeRevocation(state, keyIdOf(record));
     changes.event(subjectOf(member), 'joined in place of the revoked machine');
   }
   member.record = member.record.isHeld ? { ...record, isHeld: true } : record;

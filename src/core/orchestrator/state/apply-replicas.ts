@@ -12,7 +12,13 @@ import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
-import { admitReplica, findToken, storeToken, timeForToken } from '../children/admission.ts';
+import {
+  admitReplica,
+  findToken,
+  presentsEndedKey,
+  storeToken,
+  timeForToken,
+} from '../children/admission.ts';
 import { addChild, renewChild } from '../children/children.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import type { Changes, RequestResult } from './changes.ts';
@@ -55,6 +61,7 @@ export const registerReplica: RequestHandler<'registerReplica'> = (
     { token: presented, replica: known ?? named, child: member?.record },
   );
   if (!admission.ok) return refuseRequest(admission.error, name);
+  if (presentsEndedKey(state, request)) return refuseRequest('key_revoked', name);
   const { token, replica, child } = admission.value;
   if (!known && state.replicas.size >= limits.orchestratorReplicas)
     return refuseRequest(

@@ -504,8 +504,12 @@ export interface ChildState {
   sites?: Record<string, SiteStatus> | undefined;
   /** For a cluster, the most recent first (sites/secrets-are-recorded). */
   sentSecrets?: readonly SentSecret[] | undefined;
+  /** The tokens that the child's machine has presented, besides `joinedWith`. */
+  card?: { readonly tokens: readonly string[]; readonly hasEnrolled: boolean } | undefined;
   /** The ids of the join tokens that the cluster's last revocation has deleted. */
   revokedTokens?: readonly string[] | undefined;
+  /** The ids of the enrolment tokens that the same revocation has disarmed. */
+  disarmedTokens?: readonly string[] | undefined;
   /** The hardware that the child runs on, and its copies (ADR 0103). */
   machines?: MemberMachines | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */

@@ -32,7 +32,7 @@ import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import { namespaceOfService } from '../../base/parent-key.ts';
 import type { AccessEntry } from '../../model/access.ts';
-import type { TokenRecord } from '../../model/messages/membership.ts';
+import type { EndedKey, TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/messages/publication.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
@@ -103,6 +103,7 @@ interface StoredState {
   children: ChildState[];
   tokens: TokenRecord[];
   revocations?: readonly string[];
+  endedKeys?: readonly EndedKey[];
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
   traces?: [string, OpenTrace][];
@@ -153,6 +154,8 @@ export class OrchestratorState {
   readonly tokens = new Map<string, TokenRecord>();
   /** Oldest first (revocations.ts). */
   revocations: readonly string[] = [];
+  /** Oldest first (admission/ended-keys-stay-out). */
+  endedKeys: readonly EndedKey[] = [];
   /**
    * The desired replicas of this orchestrator, by id. The membership of the Raft group follows
    * them.
@@ -474,6 +477,7 @@ export class OrchestratorState {
       tokens: [...this.tokens.values()],
       removedSites: this.removedSites,
       revocations: this.revocations,
+      endedKeys: this.endedKeys,
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
       traces: [...this.traces],
@@ -523,6 +527,7 @@ export class OrchestratorState {
     for (const token of stored.tokens) this.tokens.set(token.id, token);
     this.removedSites = stored.removedSites;
     this.revocations = stored.revocations ?? [];
+    this.endedKeys = stored.endedKeys ?? [];
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
     for (const [subject, trace] of stored.traces ?? []) this.traces.set(subject, trace);

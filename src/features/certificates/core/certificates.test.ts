@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { Changes } from '../../../core/orchestrator/state/changes.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { applyHostStep } from './hosts.ts';
 import { JobQueue, listJobs } from './job-queue.ts';
 import { certificateLimits } from './limits.ts';
@@ -218,6 +219,40 @@ test('certificates/lost-key-replaced: a shared certificate is revoked after it i
     { service: 'web', reason: expect.stringContaining('certificate 1 not revoked') },
   ]);
 });
+
+test.each(['revokeSite', 'removeChild', 'replaced'] as const)(
+  'sites/end-reaches-root: %s at an offline region ends the certificate once it reports',
+  (end) => {
+    const root = new Root({ name: 'root' });
+    const tree = new TestTree(root);
+    const south = tree.add('south', 'region');
+    for (const site of ['south/ulm', 'south/graz']) tree.add(site);
+    root.publish([HOST], ['south/ulm']);
+    root.issue('1');
+    south.request({ type: 'revokeSite', child: 'graz' });
+    tree.pass(5_000);
+    expect(root.due()).toEqual([]);
+    for (const path of ['south', 'south/ulm']) tree.cut(path);
+    south.request({ type: end === 'replaced' ? 'revokeSite' : end, child: 'ulm' });
+    if (end === 'replaced') {
+      const common = { name: 'ulm', secretHash: 'h' };
+      const terms = { role: 'cluster', expiresAtMs: null, uses: 1 } as const;
+      south.request({ type: 'createToken', id: 'spare', ...common, ...terms });
+      const spare = { kind: 'cluster', publicKeyFingerprint: 'new', tokenId: 'spare' } as const;
+      expect(south.request({ type: 'registerChild', ...common, ...spare })?.ok).toBe(true);
+    }
+    tree.pass(5_000);
+    expect(root.due()).toEqual([]);
+    tree.connect('south');
+    tree.pass(5_000);
+    tree.restart(root);
+    expect(root.due()).toEqual([`${HOST}/1`, HOST]);
+    root.issue('2');
+    tree.connect('south');
+    tree.pass(5_000);
+    expect(root.due()).toEqual([`${HOST}/1`]);
+  },
+);
 
 test("a private issuer that is in use cannot be deleted, which would select Let's Encrypt", () => {
   const root = new Root();

@@ -9,14 +9,17 @@
 import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { takeWithinBytes } from '../../../core/model/messages/json-size.ts';
+import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { AutomaticHost } from '../../../services/connections/core/declared-ports.ts';
+import { findEndedKey } from '../../../services/sites/core/ended-sites.ts';
 import { certificateLimits } from './limits.ts';
-import { DAY_MS, holderNamed, isExposed } from './renewal.ts';
+import { DAY_MS, hasEnded, holderNamed, isExposed } from './renewal.ts';
 import {
   type CertificateRecord,
   CertificateTable,
+  type DistantHolder,
   HostCounts,
   type HostUsage,
   issuerOf,
@@ -132,16 +135,28 @@ export function retire(state: OrchestratorState, record: CertificateRecord): voi
 }
 
 /** The children that get the host's current key, and are not recorded yet. */
-export function newHoldersOf(
-  state: OrchestratorState,
-  { issued, usage }: CertificateRecord,
-): KeyHolder[] {
+function newHoldersOf(state: OrchestratorState, { issued, usage }: CertificateRecord): KeyHolder[] {
   if (!issued) return [];
   const keyOf = ({ joinedAtMs, name }: KeyHolder) => `${name} ${joinedAtMs}`;
   const known = new Set(issued.holders.map(keyOf));
   return usage.children
     .flatMap((name) => holderNamed(state, name) ?? [])
     .filter((holder) => !known.has(keyOf(holder)));
+}
+
+/** Records who gets the host's current key. The regions on a site's path have it too. */
+export function addHolders(state: OrchestratorState, record: CertificateRecord): void {
+  const { issued, usage } = record;
+  if (!issued) return;
+  issued.holders = [...issued.holders, ...newHoldersOf(state, record)];
+  if (!usage.paths) return;
+  const holders = new Map<string, DistantHolder>(
+    issued.distantHolders?.map((one) => [one.path, one]),
+  );
+  for (const opener of usage.paths)
+    for (let path = opener; path.includes('/'); path = regionOfSite(path))
+      if (!holders.has(path)) holders.set(path, { path, endedKey: findEndedKey(state, path) });
+  issued.distantHolders = [...holders.values()];
 }
 
 function useHost(
@@ -166,8 +181,7 @@ function useHost(
     record.wait = undefined;
   record.usage = usage;
   record.unusedSinceMs = undefined;
-  if (record.issued)
-    record.issued.holders = [...record.issued.holders, ...newHoldersOf(state, record)];
+  addHolders(state, record);
 }
 
 /** Whether another host of the namespace can be admitted. */
@@ -184,17 +198,24 @@ export function hasCapacity(
 
 function usageOf({ places, services }: AutomaticHost): HostUsage {
   const children = places.flatMap(({ at }) => at.split('/')[0] || []);
+  const paths = [...new Set(places.flatMap(({ at }) => at || []))].sort();
   const withHttp = places.filter(({ httpPort }) => httpPort !== null);
   const below = withHttp.length > 0 ? 'below' : 'nowhere';
   return {
     services,
     isOpenHere: places.some(({ at }) => at === ''),
     children: [...new Set(children)].sort(),
+    ...(paths.some((path) => path.includes('/')) && { paths }),
     http: withHttp.some(({ at }) => at === '') ? 'here' : below,
   };
 }
 
-function isServed(state: OrchestratorState, { unusedSinceMs, usage }: CertificateRecord): boolean {
+function isServed(state: OrchestratorState, record: CertificateRecord): boolean {
+  const { issued, unusedSinceMs, usage } = record;
   if (unusedSinceMs !== undefined) return false;
-  return usage.isOpenHere || usage.children.some((name) => holderNamed(state, name));
+  const ended = issued?.distantHolders?.filter((holder) => hasEnded(state, holder)) ?? [];
+  const isMember = (path: string) =>
+    holderNamed(state, splitSitePath(path)[0]) &&
+    !ended.some((holder) => `${path}/`.startsWith(`${holder.path}/`));
+  return usage.isOpenHere || (usage.paths ?? usage.children).some(isMember);
 }

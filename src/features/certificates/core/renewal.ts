@@ -3,16 +3,18 @@
  *
  *  - certificates/month-in-reserve: A certificate that lasts six weeks or longer is renewed while
  *    it has 35 days left, so a site can be offline for a month at any moment.
- *  - certificates/lost-key-replaced: A key that a revoked or removed child has held, or that a
- *    distrusted authority has sealed, is replaced, and its certificate is revoked.
+ *  - certificates/lost-key-replaced: A key that a revoked or removed site has held, at any level,
+ *    or that a distrusted authority has sealed, is replaced, and its certificate is revoked.
  */
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { authorityOf } from '../../../services/authority/core/state.ts';
+import { findEndedKey } from '../../../services/sites/core/ended-sites.ts';
 import type { ChallengeType, IssuerSpec } from './schema.ts';
 import {
   type CertificateRecord,
+  type DistantHolder,
   type IssuedCertificate,
   issuerOf,
   type KeyHolder,
@@ -78,10 +80,15 @@ export function isDistrusted(state: OrchestratorState, { generation }: SealedKey
 }
 
 export function isExposed(state: OrchestratorState, certificate: RevocableCertificate): boolean {
-  const { holders, isCondemned, proof } = certificate;
+  const { distantHolders = [], holders, isCondemned, proof } = certificate;
   const isLost = ({ joinedAtMs, name }: KeyHolder) =>
     holderNamed(state, name)?.joinedAtMs !== joinedAtMs;
-  return isCondemned === true || isDistrusted(state, proof) || holders.some(isLost);
+  if (isCondemned === true || isDistrusted(state, proof) || holders.some(isLost)) return true;
+  return distantHolders.some((holder) => hasEnded(state, holder));
+}
+
+export function hasEnded(state: OrchestratorState, { endedKey, path }: DistantHolder): boolean {
+  return (findEndedKey(state, path) ?? endedKey) !== endedKey;
 }
 
 /** Undefined unless the child is a member that may connect. */

@@ -18,7 +18,7 @@ import {
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { newHoldersOf, retire } from './hosts.ts';
+import { addHolders, retire } from './hosts.ts';
 import { DAY_MS, isDistrusted, lifetimeOf, retryDelayMs } from './renewal.ts';
 import {
   type CertificateRecord,
@@ -168,7 +168,7 @@ function storeCertificate(
 ): void {
   retire(state, record);
   record.issued = certificate;
-  certificate.holders = newHoldersOf(state, record);
+  addHolders(state, record);
   record.attempts = 0;
   // With a clock that is far ahead, each new certificate would be due at once.
   record.wait = { fromMs: atMs, forMs: Math.min(DAY_MS, lifetimeOf(certificate) / 6) };

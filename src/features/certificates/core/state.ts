@@ -20,6 +20,13 @@ export interface KeyHolder {
   readonly joinedAtMs: number;
 }
 
+/** A site below a region that may have a key. It is lost when another key ends at its path. */
+export interface DistantHolder {
+  readonly path: string;
+  /** The last member key that had ended there when the site became a holder. */
+  readonly endedKey?: string | undefined;
+}
+
 /** What is needed to revoke a certificate. */
 export interface RevocableCertificate {
   readonly host: string;
@@ -30,6 +37,7 @@ export interface RevocableCertificate {
   /** The JSON of `{ leaf, key }`, both as PEM. */
   readonly proof: SealedKey;
   holders: readonly KeyHolder[];
+  distantHolders?: readonly DistantHolder[] | undefined;
   /** An operator has asked to revoke it. */
   isCondemned?: true | undefined;
 }
@@ -72,6 +80,8 @@ export interface HostUsage {
   readonly isOpenHere: boolean;
   /** The children that open the host, or that pass it on. */
   readonly children: readonly string[];
+  /** The paths of the clusters that open the host. Absent unless one is below a region. */
+  readonly paths?: readonly string[] | undefined;
   /** Where HTTP-01 responses are served. */
   readonly http: 'here' | 'below' | 'nowhere';
 }

@@ -3,9 +3,9 @@
 import { must } from '../../../core/base/assert.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import type { InventoryItem, KeptSettings } from '../../../core/model/messages/inventory.ts';
-import { keyIdOf } from '../../../core/model/messages/membership.ts';
 import type { Hello, Report, UpMessage } from '../../../core/model/messages/messages.ts';
 import { storedSpecSchema } from '../../../core/model/spec/stored-spec.ts';
+import { hasKeyEnded } from '../../../core/orchestrator/access/revocations.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -47,11 +47,11 @@ export class HeldChildren {
   }
 
   get unknownMembers(): UnknownMember[] {
-    const { children, revocations } = this.#context.state;
+    const { state } = this.#context;
     return [...this.#refused.values()].filter(
       (one) =>
-        children.get(one.name)?.record.publicKeyFingerprint !== one.publicKeyFingerprint &&
-        !revocations.includes(keyIdOf(one)),
+        state.children.get(one.name)?.record.publicKeyFingerprint !== one.publicKeyFingerprint &&
+        !hasKeyEnded(state, one),
     );
   }
 

@@ -53,7 +53,13 @@ export type AuthorityRequest =
       readonly key: PresentedKey;
       readonly generation: number;
     }
-  | { readonly type: 'shareParentIdentity'; readonly formerKey: string; readonly sealed: string };
+  | {
+      readonly type: 'shareParentIdentity';
+      readonly formerKey: string;
+      readonly sealed: string;
+      /** Set after a new join: the entry has no effect unless the state still has this revision. */
+      readonly revision?: number | undefined;
+    };
 
 const rotateAuthority: RequestHandler<'rotateAuthority'> = (state, request, changes, atMs) => {
   const { generation, keptToken, next, now } = request;
@@ -166,11 +172,14 @@ export const AUTHORITY_REQUESTS: RequestDefinitions<AuthorityRequest> = {
   confirmKey: { ...ofMachines, apply: confirmKey },
   shareParentIdentity: {
     ...ofMachines,
-    apply(state, { formerKey, sealed }) {
+    apply(state, { formerKey, revision, sealed }) {
       const authority = authorityOf(state);
-      // The parent may already know the first successor of this key.
-      if (authority.parentIdentity?.formerKey === formerKey)
-        return ok({ effect: 'unchanged', name: state.name });
+      // In a rotation, the parent may already know the first successor of this key.
+      const isLate =
+        revision === undefined
+          ? authority.parentIdentity?.formerKey === formerKey
+          : revision !== (authority.revision ?? 0);
+      if (isLate) return ok({ effect: 'unchanged', name: state.name });
       authority.parentIdentity = { formerKey, sealed };
       authority.revision = (authority.revision ?? 0) + 1;
       return ok({ effect: 'changed', name: state.name });

@@ -1,12 +1,14 @@
 /**
  * The voters of a cluster share one key at its parent. A new key passes through the cluster's log
- * before it is used, so that the next leader has it too (rotation/never-locked-out).
+ * before it is used, so that the next leader has it too (rotation/never-locked-out). A voter joins
+ * before its log runs, so it offers the key of a new join afterwards.
  */
 import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { keysOf } from '../../../adapters/tls/key-ring.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { IdentityOffer } from '../../../core/model/messages/join.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
@@ -32,6 +34,8 @@ export class SharedIdentity {
   readonly #components: SharedIdentityComponents;
   readonly #onChanged: () => unknown;
   #passed: string | undefined;
+  /** The last key file that the log was found to have. */
+  #foundInLog = '';
 
   constructor(components: SharedIdentityComponents, onChanged: () => unknown) {
     this.#components = components;
@@ -67,9 +71,30 @@ export class SharedIdentity {
       );
   }
 
+  /** Null if the log has the voter's key, or if the cluster has never had another one. */
+  offer(own: ChildIdentity): IdentityOffer | null {
+    const { core, identity } = this.#components;
+    if (own.keyPem === this.#foundInLog || identity.cipher === null) return null;
+    const { parentIdentity, revision = 0 } = authorityOf(core.state);
+    const [key = '', former] = keysOf(own.keyPem);
+    const logged = parentIdentity ? keysOf(this.#open(parentIdentity.sealed).keyPem) : [];
+    if (former === undefined || logged.includes(key)) {
+      this.#foundInLog = own.keyPem;
+      return null;
+    }
+    // The others adopt only a successor of their key, and this voter may have missed a rotation.
+    const keyPem = [...new Set([...keysOf(own.keyPem), ...logged])].join('');
+    const sealed = this.#cipher.seal(JSON.stringify({ ...own, keyPem }));
+    return { formerKey: keyFingerprint(former), sealed, revision };
+  }
+
+  #open(sealed: string): ChildIdentity {
+    return JSON.parse(this.#cipher.open(sealed));
+  }
+
   async #read(): Promise<ChildIdentity> {
     const { parentIdentity } = authorityOf(this.#components.core.state);
-    return JSON.parse(this.#cipher.open(parentIdentity?.sealed ?? ''));
+    return this.#open(parentIdentity?.sealed ?? '');
   }
 
   get #cipher(): SecretCipher {

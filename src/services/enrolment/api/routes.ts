@@ -21,6 +21,8 @@ interface EnrolmentService {
   /** Resolves to null while the machine has to wait. Rejects with a CodedError. */
   enrol(request: EnrolRequest, address: string): Promise<Approval | null>;
   list(): WaitingListView;
+  /** The enrolment token of a machine that is on the list. */
+  tokenOf(machine: string): string | undefined;
   /** How a machine reaches and recognises this orchestrator. */
   self(): Referral['parent'];
 }
@@ -94,7 +96,8 @@ function operatorRoutes(api: Api, service: EnrolmentService): void {
     },
     async (request): Promise<Referral> => {
       const { name, role } = request.body;
-      await submit(request, { type: 'approveMachine', machine: request.params.id, name, role });
+      const [machine, tokenId] = [request.params.id, service.tokenOf(request.params.id)];
+      await submit(request, { type: 'approveMachine', machine, name, role, tokenId });
       return { name, kind: role === 'cluster' ? role : 'node', parent: service.self() };
     },
   );
@@ -111,7 +114,9 @@ function operatorRoutes(api: Api, service: EnrolmentService): void {
       },
       config: { permission: 'nodes.write', errors: ['conflict'] },
     },
-    (request) =>
-      submit(request, { type: 'referMachine', machine: request.params.id, referral: request.body }),
+    (request) => {
+      const [machine, tokenId] = [request.params.id, service.tokenOf(request.params.id)];
+      return submit(request, { type: 'referMachine', machine, referral: request.body, tokenId });
+    },
   );
 }

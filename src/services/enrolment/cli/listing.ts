@@ -70,17 +70,23 @@ export const listing: KindListing<WaitingMachine> = {
 
 export async function readStatusPart(client: ApiClient): Promise<StatusPart> {
   const list = await unlessForbidden(readList(client), null);
-  if (!list?.items.length) return { fields: {}, text: '' };
-  const { items, overflowingTokens } = list;
+  if (!list || (list.items.length === 0 && !list.disarmed)) return { fields: {}, text: '' };
+  const { disarmed, items, overflowingTokens } = list;
   const { program } = client.transport;
   const lines = [
     `${items.length} listed: ${program} get enrolments`,
     ...overflowingTokens.map(
       (id) => `The list is full. If the token has leaked: ${program} token revoke ${id}`,
     ),
+    ...(disarmed
+      ? [
+          `Disarmed enrolment tokens: ${listNames(disarmed.tokens)}. With these, a box for ${listNames(disarmed.sites)} waits for:`,
+          `  ${program} node approve MACHINE --name SITE`,
+        ]
+      : []),
   ];
   return {
-    fields: { enrolments: { waiting: items.length, overflowingTokens } },
+    fields: { enrolments: { waiting: items.length, overflowingTokens, disarmed } },
     text: section('Machines waiting for approval', printable(`${lines.join('\n')}\n`)),
   };
 }

@@ -3,7 +3,7 @@
  *
  *  - enrolment/serial-works-once: A serial number approves one machine, for a Site that has not
  *    joined, until the Site's deadline. A backup cannot know which serial numbers were used after
- *    it, so an enrolment token from a backup claims none.
+ *    it, so an enrolment token from a backup claims none. Nor does one on a revoked site's card.
  *  - enrolment/waiting-writes-nothing: Only the first claimant of a declared serial number and its
  *    first rival cause log entries.
  */
@@ -26,7 +26,7 @@ interface PollingMachine extends Pick<EnrolRequest, 'formerName' | 'nowMs'> {
   readonly machine: string;
   readonly serial: string | undefined;
   /** The id of its enrolment token. */
-  readonly tokenId?: string;
+  readonly tokenId?: string | undefined;
 }
 
 export function decideEnrolment(
@@ -58,7 +58,9 @@ export function decideEnrolment(
   if ([...state.tokens.values()].some((token) => token.name === name && !hasExpired(token, nowMs)))
     return wait(`a join token was created for ${name}`);
   if (state.tokens.get(tokenId)?.claimsNoSerial)
-    return wait(`needs approval as ${name}, because its token predates a restore or a compromise`);
+    return wait(
+      `its token is disarmed; if it is your box: tendril node approve ${shortenMachineId(machine)} --name ${name}`,
+    );
   const deadline = { expiresAtMs: deadlineMsOf(site.spec.enrol) };
   return hasExpired(deadline, timeForToken(state, deadline, nowMs))
     ? wait(`the deadline of ${name} has passed`)

@@ -1,5 +1,6 @@
 /** The requests that let a waiting machine join. `machine` is the hash of its secret. */
 
+import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
@@ -36,11 +37,24 @@ interface ApprovedMachine {
   readonly role: 'cluster' | 'worker' | 'free';
 }
 
+/** Absent in entries of protocol 1, and if the machine has waited at another orchestrator. */
+interface EnrolledWith {
+  readonly tokenId?: string | undefined;
+}
+
 export type EnrolmentRequest =
-  | ({ readonly type: 'approveMachine' } & ApprovedMachine)
-  | { readonly type: 'referMachine'; readonly machine: string; readonly referral: Referral }
+  | ({ readonly type: 'approveMachine' } & ApprovedMachine & EnrolledWith)
+  | ({
+      readonly type: 'referMachine';
+      readonly machine: string;
+      readonly referral: Referral;
+    } & EnrolledWith)
   | { readonly type: 'recordMachine'; readonly child: string; readonly change: MachineChange }
-  | { readonly type: 'claimSerial'; readonly machine: string; readonly serial: string };
+  | ({
+      readonly type: 'claimSerial';
+      readonly machine: string;
+      readonly serial: string;
+    } & EnrolledWith);
 
 const common = {
   since: 1,
@@ -82,11 +96,11 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
     ...common,
     audit: ({ machine, referral: { name, parent } }) =>
       describeAction('approve', machine, { name, url: parent.url }),
-    apply(state, { machine, referral }, _changes, atMs) {
+    apply(state, { machine, referral, tokenId }, _changes, atMs) {
       const { referrals } = state.part(EnrolmentTable);
       const id = shortenMachineId(machine);
       if (state.tokens.has(id)) return refuseApproved(id);
-      referrals.set(machine, { ...referral, expiresAtMs: atMs + APPROVAL_TTL_MS });
+      referrals.set(machine, { ...referral, tokenId, expiresAtMs: atMs + APPROVAL_TTL_MS });
       const [oldest = ''] = referrals.keys();
       if (referrals.size > enrolmentLimits.referrals) referrals.delete(oldest);
       return ok({ effect: 'created', name: id });
@@ -96,13 +110,13 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
     ...common,
     needs: needsSystemWrite,
     audit: ({ machine, serial }) => describeAction('claim', machine, { serial }),
-    apply(state, { machine, serial }, changes, atMs) {
-      const decision = decideEnrolment(state, { machine, serial }, atMs);
+    apply(state, { machine, serial, tokenId }, changes, atMs) {
+      const decision = decideEnrolment(state, { machine, serial, tokenId }, atMs);
       if (!('site' in decision)) return ok({ effect: 'unchanged', name: serial });
       const name = decision.site;
       if (decision.do === 'claim') {
-        const approved = { machine, name, role: 'cluster' } as const;
-        const outcome = approveMachine(state, approved, changes, atMs, CLAIM_TTL_MS);
+        const approved = { machine, name, role: 'cluster', tokenId } as const;
+        const outcome = approveMachine(state, approved, changes, atMs, true);
         if (outcome.ok) return outcome;
         // The claim is spent anyway, or each poll would repeat this entry.
         storeClaim(state, name, { machine });
@@ -119,16 +133,18 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
 
 function approveMachine(
   state: OrchestratorState,
-  { machine, name, role }: ApprovedMachine,
+  { machine, name, role, tokenId }: ApprovedMachine & EnrolledWith,
   changes: Changes,
   atMs: number,
-  ttlMs = APPROVAL_TTL_MS,
+  isBySerial = false,
 ): RequestResult {
   const id = shortenMachineId(machine);
   const earlier = state.tokens.get(id);
-  const expiresAtMs = atMs + ttlMs;
+  const expiresAtMs = atMs + (isBySerial ? CLAIM_TTL_MS : APPROVAL_TTL_MS);
+  const enrolledWith = tokenId ?? earlier?.enrolment?.tokenId;
+  const enrolment = enrolledWith === undefined ? undefined : { tokenId: enrolledWith, isBySerial };
   if (earlier?.secretHash === machine && earlier.name === name && earlier.role === role) {
-    state.tokens.set(id, { ...earlier, expiresAtMs, isExpired: undefined });
+    state.tokens.set(id, { ...earlier, enrolment, expiresAtMs, isExpired: undefined });
     return ok({ effect: 'changed', name: id });
   }
   if (earlier) return refuseApproved(id);
@@ -143,6 +159,7 @@ function approveMachine(
   const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs };
   const created = createToken(state, { type: 'createToken', ...terms }, changes, atMs);
   if (!created.ok) return created;
+  if (enrolment) state.tokens.set(id, { ...must(state.tokens.get(id), 'a token'), enrolment });
   // An earlier claimant that has not joined yet must not take the name first.
   for (const token of state.tokens.values())
     if (token.name === name && token.id !== id) state.tokens.delete(token.id);

@@ -89,6 +89,8 @@ export const waitingListSchema = z.strictObject({
   items: z.array(waitingMachineSchema),
   /** The enrolment tokens with which more machines are waiting than the list shows. */
   overflowingTokens: z.array(z.string()),
+  /** Set while Sites expect a box by its serial number, and some enrolment tokens claim none. */
+  disarmed: z.optional(z.strictObject({ tokens: z.array(z.string()), sites: z.array(z.string()) })),
 });
 export type WaitingListView = z.output<typeof waitingListSchema>;
 

@@ -2,7 +2,7 @@
 
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
-import { declaredSite } from '../../sites/core/declared-sites.ts';
+import { declaredSite, declaredSites } from '../../sites/core/declared-sites.ts';
 import { explainUnapproved, NO_MACHINES } from './member-machines.ts';
 import { type Referral, shortenMachineId, type WaitingMachine } from './schema.ts';
 
@@ -15,11 +15,17 @@ interface SiteClaim {
   readonly rival?: { readonly machine: string; readonly serial: string };
 }
 
+interface ReferralTerms {
+  readonly expiresAtMs: number;
+  /** The machine's enrolment token, if it is known. */
+  readonly tokenId?: string | undefined;
+}
+
 export class EnrolmentTable implements StatePart {
   /** By the name of the Site. */
   claims = new Map<string, SiteClaim>();
   /** By the id of the machine, oldest first. */
-  referrals = new Map<string, Referral & { readonly expiresAtMs: number }>();
+  referrals = new Map<string, Referral & ReferralTerms>();
 
   toJSON() {
     return { claims: [...this.claims], referrals: [...this.referrals] };
@@ -63,6 +69,18 @@ export const enrolmentQueries: StateQueries = {
 /** Call this when a site is removed, since a thief of its box knows the serial number. */
 export function spendSerial(state: OrchestratorState, site: string): void {
   if (declaredSite(state, site)?.spec.enrol && !findClaim(state, site)) storeClaim(state, site, {});
+}
+
+/** The enrolment tokens that approve no serial number. */
+export function listDisarmed({ tokens }: OrchestratorState): string[] {
+  return [...tokens.values()].flatMap(({ claimsNoSerial, id }) => (claimsNoSerial ? id : []));
+}
+
+/** The Sites with a serial number that have no box. */
+export function listExpectedSites(state: OrchestratorState): string[] {
+  return declaredSites(state).flatMap(({ name, spec }) =>
+    spec.enrol && !state.children.has(name) ? name : [],
+  );
 }
 
 /** The moved and refused machines of all members, as entries of the waiting list. */

@@ -24,6 +24,10 @@ export class WaitingList {
     this.#entries.set(machine.id, { machine: { ...machine, sinceMs }, seenMs: elapsedMs });
   }
 
+  tokenOf(id: string): string | undefined {
+    return this.#entries.get(id)?.machine.tokenId;
+  }
+
   remove(id: string): void {
     this.#entries.delete(id);
   }

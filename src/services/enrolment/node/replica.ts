@@ -10,7 +10,7 @@ import { observeRefusals } from '../../../server/up/up-refusal.ts';
 import { createEnrolmentApi } from '../api/routes.ts';
 import { decideEnrolment } from '../core/decide.ts';
 import type { EnrolRequest } from '../core/schema.ts';
-import { listUnapproved } from '../core/state.ts';
+import { listDisarmed, listExpectedSites, listUnapproved } from '../core/state.ts';
 import { WaitingList } from '../core/waiting-list.ts';
 
 export const enrolmentOnReplica: ReplicaFeature = {
@@ -35,7 +35,7 @@ export const enrolmentOnReplica: ReplicaFeature = {
       if (serial !== undefined && 'site' in decide())
         await claims.run(async () => {
           if (!('site' in decide())) return;
-          const outcome = await driver.submit({ type: 'claimSerial', machine, serial });
+          const outcome = await driver.submit({ type: 'claimSerial', machine, serial, tokenId });
           if (!outcome.ok) reason = new CodedError(outcome.error.code, outcome.error.what).message;
         });
       const decision = decide();
@@ -56,8 +56,14 @@ export const enrolmentOnReplica: ReplicaFeature = {
         enrol,
         list() {
           const { items, overflowingTokens } = waiting.view(clock.elapsedMs());
-          return { items: [...listUnapproved(core.state), ...items], overflowingTokens };
+          const [tokens, sites] = [listDisarmed(core.state), listExpectedSites(core.state)];
+          return {
+            items: [...listUnapproved(core.state), ...items],
+            overflowingTokens,
+            ...(tokens.length > 0 && sites.length > 0 && { disarmed: { tokens, sites } }),
+          };
         },
+        tokenOf: (machine) => waiting.tokenOf(machine),
         self: () => ({
           url: portUrl(profile, parseListen(profile.listen).port),
           caFingerprint: certificateFingerprint(identity.caPem),

@@ -24,6 +24,7 @@ beforeAll(async () => {
       secrets: unused,
       move: unused,
       record: unused,
+      shareParentIdentity: unused,
       view: () => ({ leader: null, quorum: false, paused: false, replicas: [] }) as never,
       peerOf: () => (isCertified ? PEER : null),
       checkMember: () => {

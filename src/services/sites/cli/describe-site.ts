@@ -124,9 +124,25 @@ export function formatExposure({ exposure }: SiteView): string {
     section(title, `${lines.join('\n') || 'none'}\n`);
   const secrets = exposure.secrets.map(({ level, name }) => name + ' of the parent'.repeat(level));
   if (!exposure.isComplete) secrets.push('(this list may be incomplete)');
-  return (
-    list('Secrets that it has held', secrets) + list('Revoked join tokens', exposure.revokedTokens)
-  );
+  const listAny = (title: string, lines: readonly string[] = [], ...notes: string[]) =>
+    lines.length > 0 ? list(title, [...lines, ...notes]) : '';
+  return [
+    list('Secrets that it has held', secrets),
+    list('Revoked join tokens', exposure.revokedTokens),
+    listAny(
+      'Disarmed enrolment tokens',
+      exposure.disarmedTokens,
+      'A serial number no longer approves their boxes. See them with tendril get enrolments,',
+      'and let each join with: tendril node approve MACHINE --name SITE',
+    ),
+    listAny('Joined with the same tokens, and still members', exposure.joinedAlike),
+    listAny('Joined through it, and cut off with it', exposure.membersBelow),
+    listAny(
+      'Hosts whose keys it has held',
+      exposure.hosts,
+      'Certificates with tls: auto are revoked, and ordered again with new keys.',
+    ),
+  ].join('');
 }
 
 function fieldsOf(site: SiteView, context: CellContext): Field[] {

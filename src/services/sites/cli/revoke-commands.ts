@@ -5,6 +5,7 @@ import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { inCluster } from '../../../cli/api/in-cluster.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
+import { UserClient } from '../../../cli/api/user-client.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { nameOf } from '../../../cli/kinds.ts';
 import { canAsk, confirmFacts } from '../../../cli/manifest/questions.ts';
@@ -15,6 +16,7 @@ import { lineWidthOf } from '../../../cli/output/wrap-text.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { explainToken } from '../../../features/cli.ts';
 import { siteViewSchema } from '../core/schema.ts';
 import { formatExposure } from './describe-site.ts';
@@ -39,7 +41,7 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
   const revokeCommand = group
     .command('revoke')
     .description(
-      `Locks a stolen site out at once, revokes its join tokens, and lists the secrets that it has held. The site keeps its name and its data. To let it in again, someone has to enter a new token there. See ${GUIDE}.`,
+      `Locks a stolen site out at once. Revokes its join tokens and automatic certificates, disarms the enrolment token on its card, and lists the secrets that it has held. The site keeps its name and its data. To let it in again, someone has to enter a new token there. See ${GUIDE}.`,
     )
     .argument(...NAME);
   addExamples(revokeCommand, 'tendril site revoke garching').action(
@@ -63,6 +65,7 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
   addExamples(replaceCommand, 'tendril site replace garching > token').action(
     (written: string, { ttl = WEEK_MS, yes }: { ttl?: number; yes?: boolean }, called: Command) =>
       atParent(called, written, async (parent, name) => {
+        await checkMayReplace(parent);
         if (!yes) await confirmReplacement(shell, parent, name);
         shell.stderr.write(await revoke(parent, name));
         const { token } = await parent.createToken({
@@ -75,6 +78,18 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
         shell.stderr.write(await offerBackups(shell, parent, name));
       }),
   );
+}
+
+/** Otherwise, a user could lock the box out and then be refused the token for its replacement. */
+async function checkMayReplace({ transport }: ApiClient): Promise<void> {
+  const { grants } = await new UserClient(transport).whoami();
+  const held = grants.flatMap(({ namespaces, permissions }) => (namespaces ? [] : permissions));
+  const missing = ['nodes.write', 'objects.read'].filter((one) => !held.includes(one));
+  if (missing.length > 0)
+    throw new CodedError(
+      'forbidden',
+      `replacing a site needs ${missing.join(' and ')} for all namespaces`,
+    );
 }
 
 /** A mistyped name would cut off a working shop until someone visits it. */
@@ -94,12 +109,11 @@ async function revoke({ transport }: ApiClient, name: string): Promise<string> {
   const encoded = encodeURIComponent(name);
   accept(outcomeSchema, await transport.json('PUT', `/v1/clusters/${encoded}/revocation`));
   const site = accept(siteViewSchema, await transport.json('GET', `/v1/sites/${encoded}`));
-  // The orchestrator that has ordered a certificate follows only its own children (ADR 0116).
-  const certificates =
+  const above =
     transport.cluster.length === 0
       ? ''
-      : '\nFor each of its hosts with tls: auto, run this at the root:\n  tendril certificate renew HOST --revoke\n';
-  return `site/${name} revoked\n${formatExposure(site)}${certificates}`;
+      : '\nIf its box has enrolled above its region, that enrolment token is disarmed too.\n';
+  return `site/${name} revoked\n${formatExposure(site)}${above}`;
 }
 
 async function offerBackups(shell: Shell, parent: ApiClient, site: string): Promise<string> {

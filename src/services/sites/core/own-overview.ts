@@ -21,6 +21,7 @@ import { describeHold, describeWaitingFix } from '../../maintenance/core/hold-re
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import { listEndedSites } from './ended-sites.ts';
 import { healthOfService, isNodeDown, isServiceReady } from './site-health.ts';
 
 type OverviewNode = SiteOverview['nodes'][number];
@@ -63,8 +64,12 @@ export class OwnOverview {
     const before = this.#overview;
     const failedTasks = this.#hasNewEntries ? failedTasksOf(context) : before.failedTasks;
     const alerts = this.#hasNewEntries ? alertsOf(context) : before.alerts;
+    const endedSites = this.#hasNewEntries ? listEndedSites(context.state) : before.endedSites;
     this.#hasNewEntries = false;
-    const isSame = isEqual([failedTasks, alerts], [before.failedTasks, before.alerts]);
+    const isSame = isEqual(
+      [failedTasks, alerts, endedSites],
+      [before.failedTasks, before.alerts, before.endedSites],
+    );
     if (!hasNewNodes && !hasNewServices && isSame) return before;
     const nodes = [...this.#nodes.values()];
     // A region only passes its parent's services on, and its sites report them.
@@ -82,6 +87,7 @@ export class OwnOverview {
       services: listWorst(services, (service) => WORST_FIRST.indexOf(healthOfService(service))),
       failedTasks,
       ...(alerts && { alerts }),
+      ...(endedSites && { endedSites }),
     };
     if (!isEqual(fresh, before)) this.#overview = fresh;
     return this.#overview;

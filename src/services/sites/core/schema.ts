@@ -236,6 +236,14 @@ export const siteViewSchema = z.strictObject({
       /** False after a restore, at the limit of the list, or if the user cannot read it all. */
       isComplete: z.boolean(),
       revokedTokens: z.array(z.string()),
+      /** The enrolment tokens that may be on its card. Their boxes now need an approval. */
+      disarmedTokens: z.optional(z.array(z.string())),
+      /** The other members that have joined with one of these tokens. They stay members. */
+      joinedAlike: z.optional(z.array(z.string())),
+      /** The nodes and sites that have joined the site itself, and trust the keys on its card. */
+      membersBelow: z.optional(z.array(z.string())),
+      /** The hosts whose keys it has. Automatic certificates are revoked and ordered again. */
+      hosts: z.optional(z.array(z.string())),
     }),
   ),
   /** Tasks that were declared at the site, and whose last run has failed. */

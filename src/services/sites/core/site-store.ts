@@ -13,7 +13,10 @@ import { type SiteStatus, sizeOfStatus } from '../../../core/model/sites/overvie
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { disarmTokens, findReferredTokens } from '../../enrolment/core/disarm.ts';
+import { findEndedKey } from './ended-sites.ts';
 import { healthOfSite } from './site-health.ts';
 import { isSameStatus, SiteIndex, storedStatusOf } from './site-index.ts';
 
@@ -28,11 +31,22 @@ export interface StoreSites {
   readonly sites: readonly StoredSite[];
 }
 
-export function applyStoredSites(state: OrchestratorState, { sites }: StoreSites): void {
+export function applyStoredSites(
+  state: OrchestratorState,
+  { sites }: StoreSites,
+  _atMs: number,
+  changes: Changes,
+): void {
   for (const { path, status } of sites) {
     const [child, below] = splitSitePath(path);
     const member = state.children.get(child);
     if (member?.record.kind !== 'cluster') continue;
+    for (const { isRevoked, key, name } of status?.overview.endedSites ?? []) {
+      const site = `${path}/${name}`;
+      if (findEndedKey(state, site) === key) continue;
+      changes.hasNewCertificates = true;
+      if (isRevoked) disarmTokens(state, findReferredTokens(state, name), site, changes);
+    }
     member.sites ??= {};
     if (status) member.sites[below] = status;
     else delete member.sites[below];
@@ -139,6 +153,7 @@ export class SiteStore implements Decider {
     if (!status || !stored) return status !== stored;
     if (status.contact !== 'online') return !isSameStatus(status, stored);
     if (stored.contact !== 'unconfirmed') return true;
+    if (!isEqual(status.overview.endedSites, stored.overview.endedSites)) return true;
     // Skip the steps of an update, because its outcome follows soon.
     const isUpdating = healthOfSite(status.overview).health === 'updating';
     if (isUpdating && stored.overview.counts.nodes > 0) return false;

@@ -10,7 +10,6 @@ import type { Permission } from '../../../core/access/permissions.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import { siteLimits } from '../../../core/model/sites/limits.ts';
 import {
   EMPTY_OVERVIEW,
   type OverviewService,
@@ -27,9 +26,9 @@ import {
 } from '../../values/core/site-inputs.ts';
 import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
+import { exposureOf, visibleExposure } from './exposure.ts';
 import { rootStatusOf } from './root-status.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
-import { isWildcard, listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
 import { SiteReleases } from './site-releases.ts';
@@ -58,7 +57,7 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
     ...site,
     commits: findSiteCommits(site, context),
     inputs: inputsOfSite(state, path),
-    ...exposureOf(path, context),
+    ...exposureOf(site, context),
     ...(pins.length > 0 && { pins }),
     ...(site.spec.enrol && { isSerialUsed }),
   };
@@ -71,17 +70,6 @@ function findSiteCommits({ releases }: SiteView, { state }: ViewContext): SiteVi
     return commit ? { name, commit } : [];
   });
   return commits.length > 0 ? commits : undefined;
-}
-
-function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteView, 'exposure'> {
-  const member = state.children.get(path);
-  if (!member?.revokedTokens) return {};
-  const secrets = listSentSecrets(state, member, published.secretsOf(path));
-  const isFull = secrets.length >= siteLimits.sentSecrets || secrets.some(isWildcard);
-  // A restore starts a new epoch, and loses what was assigned after its backup. A migration
-  // only adds a suffix to the epoch.
-  const isComplete = state.epoch.startsWith(state.firstEpoch) && !isFull;
-  return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 
 function listedSite(
@@ -210,13 +198,7 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
       values: seesValues ? site.inputs.values : [],
       secrets: site.inputs.secrets.filter(mayRead('secrets.read')),
     },
-    exposure: site.exposure && {
-      secrets: site.exposure.secrets.filter(({ level, name }) =>
-        isAllowed(principal, 'secrets.read', { namespace: namespaceOf(name), level }),
-      ),
-      isComplete: site.exposure.isComplete && isAllowed(principal, 'secrets.read'),
-      revokedTokens: isAllowed(principal, 'nodes.write') ? site.exposure.revokedTokens : [],
-    },
+    exposure: site.exposure && visibleExposure(site.exposure, principal),
     failedTasks: seesTasks ? site.failedTasks : [],
   };
   return site.state === 'online' ? { ...visible, ...healthOfSite(visible) } : visible;

@@ -71,7 +71,8 @@ function RevokeDialog({ name, onClose }: Closable & { readonly name: string }) {
     >
       <p>
         The site can no longer connect, and needs a new token to join again. Its services and
-        backups are kept for a replacement.
+        backups are kept for a replacement. Its automatic certificates are replaced, and other boxes
+        with the enrolment token on its card will wait for your approval.
       </p>
       <NameField name={name} onTyped={setTyped} />
     </ActionDialog>

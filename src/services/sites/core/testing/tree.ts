@@ -14,12 +14,16 @@ interface TestLink {
 
 /** Real orchestrator cores whose messages pass through the schema of the uplink. */
 export class TestTree {
-  readonly root = new TestOrchestrator({ name: 'root' });
+  readonly root: TestOrchestrator;
   readonly #links = new Map<string, TestLink>();
   /** The nodes that send heartbeats, and whether each runs what it is assigned. */
   readonly nodes = new Map<TestOrchestrator, 'works' | 'stalls'>();
   #sessions = 0;
   siteReports = 0;
+
+  constructor(root = new TestOrchestrator({ name: 'root' })) {
+    this.root = root;
+  }
 
   /** Adds a cluster with the node `box`, or a region without one. */
   add(path: string, kind: 'site' | 'region' = 'site', ownNode?: string): TestOrchestrator {
