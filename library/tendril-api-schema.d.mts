@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
+// 4e6b7767be9264abc5d94282cfe426f01a5d739589d101d9d996152fd4580f70
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -567,7 +567,7 @@ export interface paths {
   "/v1/clusters/{name}/revocation": {
     /**
      * Refuses a cluster's key and join tokens, but keeps its name, instances and volumes
-     * @description Its Site then has an `exposure`. A new token for its name admits a replacement.
+     * @description Also disarms the enrolment token on its card, and replaces its automatic certificates. Its Site then has an `exposure`, which lists all this. A new token for its name admits a replacement.
      */
     put: operations["revokeCluster"];
   };
@@ -668,6 +668,10 @@ export interface paths {
   "/v1/replicas/move": {
     /** Changes the address of a replica */
     post: operations["moveReplica"];
+  };
+  "/v1/replicas/parent-identity": {
+    /** Passes the key with which a voter has joined the parent to the other voters */
+    post: operations["shareParentIdentity"];
   };
   "/v1/replicas/audit": {
     /** Adds an audit record that a voter could not commit while it led */
@@ -4439,7 +4443,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_c2216e68"];
+      error?: components["schemas"]["Shared_296228e6"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4502,7 +4506,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_c2216e68"];
+      error: components["schemas"]["Shared_296228e6"];
     };
     CaResponse: {
       caPem: string;
@@ -4791,7 +4795,7 @@ export interface components {
       downloadRate?: number;
       monthlyBudget?: number;
     };
-    Shared_40526d0b: {
+    Shared_17090b7c: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4880,6 +4884,10 @@ export interface components {
         }[];
         isComplete: boolean;
         revokedTokens: string[];
+        disarmedTokens?: string[];
+        joinedAlike?: string[];
+        membersBelow?: string[];
+        hosts?: string[];
       };
       failedTasks: {
         name: string;
@@ -9179,18 +9187,18 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_80c1f36d: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_da58d046: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_93d9b53e: {
+    Shared_f15906d7: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
-      error?: components["schemas"]["Shared_80c1f36d"];
+      error?: components["schemas"]["Shared_da58d046"];
     };
     Shared_a09106fd: {
       kind: "Application" | "Service";
@@ -9448,8 +9456,8 @@ export interface components {
         };
       }[];
     };
-    Shared_c2216e68: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_296228e6: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -10569,7 +10577,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_40526d0b"][];
+            items: components["schemas"]["Shared_17090b7c"][];
             next?: string;
           };
         };
@@ -10592,7 +10600,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_40526d0b"];
+          "application/json": components["schemas"]["Shared_17090b7c"];
         };
       };
       default: {
@@ -14276,6 +14284,33 @@ export interface operations {
       };
     };
   };
+  shareParentIdentity: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          formerKey: string;
+          sealed: string;
+          revision: number;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   addAuditRecord: {
     parameters: {
       query?: never;
@@ -15367,6 +15402,10 @@ export interface operations {
               reason: string;
             }[];
             overflowingTokens: string[];
+            disarmed?: {
+              tokens: string[];
+              sites: string[];
+            };
           };
         };
       };
@@ -18257,6 +18296,12 @@ export interface operations {
                         level: number;
                         reason: string;
                       }[];
+                      endedSites?: {
+                        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                        name: string;
+                        key: string;
+                        isRevoked: boolean;
+                      }[];
                     };
                   }[];
                   gone: string[];
@@ -18724,7 +18769,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_93d9b53e"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {
@@ -18773,7 +18818,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_93d9b53e"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {
@@ -18803,7 +18848,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_93d9b53e"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {

@@ -74,7 +74,9 @@ test('admission/ended-keys-stay-out: all voters of a site that returns get a new
     () => Promise.all(['b2', 'b3'].map(identityOf)),
     WAIT_MS,
   );
-  await untilShown('get replicas', /(voter.*){3}/s, 'b2');
+  const areAllVoters = async () =>
+    (await edge.api('b2').group()).replicas.filter(({ role }) => role === 'voter').length === 3;
+  await edge.until('three voters', areAllVoters, WAIT_MS);
   const copied = await identityOf('bonn');
   const token = await tendril('site replace bonn --yes');
   const request = {
