@@ -177,6 +177,9 @@ test('enrolment/refusal-changes-nothing: a removed box returns to the list, and 
 });
 
 test('a box in 1970 is listed, and joins once its clock is set', async () => {
+  // The revocations above have disarmed the first token.
+  token = await tendril('token create --role enrol');
+  writeFileSync(join(edge.directory, 'image-token'), token);
   const clock = join(edge.directory, 'clock');
   await writeClockOffset(clock, epoch());
   await declareSerials(edge, { fulda: 'SN-5' });

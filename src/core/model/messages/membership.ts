@@ -28,7 +28,7 @@ export interface TokenRecord {
    * may have it on its card (enrolment/serial-works-once).
    */
   readonly claimsNoSerial?: true | undefined;
-  /** For the approval of a waiting machine: its enrolment token, and whether nobody was asked. */
+  /** For the approval of a waiting machine: its enrolment token, and what has approved it. */
   readonly enrolment?: { readonly tokenId: string; readonly isBySerial: boolean } | undefined;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
