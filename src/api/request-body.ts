@@ -129,3 +129,20 @@ export function refuseUnread(
   const cancelTimer = clock.startTimer(lingerMs, () => socket.destroy());
   socket.once('close', cancelTimer);
 }
+
+/** Reads a small body that no parser has read, because it is being forwarded to a cluster. */
+export async function readBodyText(
+  { body }: { readonly body: unknown },
+  { limits }: { readonly limits: { readonly unauthenticatedBodyBytes: number } },
+  what: string,
+): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of (body ?? []) as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > limits.unauthenticatedBodyBytes)
+      throw new CodedError('too_large', `${what} exceeds the size limit`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}

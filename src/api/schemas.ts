@@ -16,6 +16,7 @@ import { addressBytes } from '../core/base/networks.ts';
 import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
+import { labelClaimsSchema } from '../core/model/label-claims.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
 import { connectionViewSchema } from '../core/model/messages/connections.ts';
 import {
@@ -223,6 +224,8 @@ export const poolQuerySchema = z.strictObject({
 export const labelNodeBodySchema = z.strictObject({
   /** A null value removes the label. */
   labels: labelChangesSchema,
+  /** Entries of `pendingLabels` to confirm. */
+  confirm: z.optional(labelClaimsSchema),
 });
 export const eventsQuerySchema = z.strictObject({
   after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),

@@ -1,6 +1,6 @@
 /** The commands that `tendril node`, `tendril site` and `tendril cluster` share. */
 
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import { registerNodeLink } from '../services/links/cli/node-link.ts';
@@ -12,11 +12,11 @@ import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';
 import { withClient } from './connect.ts';
 import { nameOf } from './kinds.ts';
+import { registerLabel } from './label-command.ts';
 import {
   addExamples,
   addOutputOption,
   addWaitOptions,
-  addYesOption,
   durationOption,
   selectorOption,
   type WaitFlags,
@@ -170,45 +170,6 @@ function registerDrain(group: Command, shell: Shell, { kind, word, example }: Ch
         }
       }),
   );
-}
-
-const LABEL_HELP = {
-  node: {
-    text: 'They take precedence over labels from `tendril up --label`. A node cannot claim a label that begins with trusted/.',
-    example: 'zone=north old-',
-  },
-  cluster: {
-    text: "They must begin with trusted/. A node's trusted/ label applies here only if its site has the same label.",
-    example: 'trusted/zone=pci',
-  },
-};
-
-function registerLabel(group: Command, shell: Shell, { kind, word, example }: ChildCommands): void {
-  const help = LABEL_HELP[kind];
-  const label = group
-    .command('label')
-    .description(
-      `Changes the labels of the ${word} without a restart: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
-    )
-    .argument('<name>', `name of the ${word}`)
-    .argument('<labels...>', 'KEY=VALUE or KEY-');
-  addExamples(addYesOption(label), `tendril ${word} label ${example} ${help.example}`).action(
-    async (written: string, words: string[], _flags: unknown, called: Command) => {
-      const name = nameOf(word, written);
-      const labels = Object.fromEntries(words.map(parseLabelChange));
-      const { effect } = await withClient(shell, called, (client) =>
-        client.label(kind, name, labels),
-      );
-      shell.stdout.write(`${word}/${name} ${effect === 'unchanged' ? 'unchanged' : 'labelled'}\n`);
-    },
-  );
-}
-
-function parseLabelChange(text: string): [key: string, value: string | null] {
-  const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-  if (key !== undefined && value !== undefined) return [key, value];
-  if (text.endsWith('-') && text.length > 1) return [text.slice(0, -1), null];
-  throw new InvalidArgumentError(`"${text}" is not a label. Expected KEY=VALUE or KEY-.`);
 }
 
 function registerReportInterval(

@@ -221,6 +221,7 @@ export async function describeChild(
     ['Version', child.software || 'unknown'],
     ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];
+  if (child.pendingLabels) fields.push(['Pending labels', child.pendingLabels.join(',')]);
   if (summary) fields.push(...resourceFields(kind, summary));
   return [
     formatFields(fields),

@@ -28,6 +28,7 @@ import {
   removeChildQuerySchema,
   reportIntervalBodySchema,
 } from '../schemas.ts';
+import { confirmForwarded } from './forwarded-labels.ts';
 
 type Kind = 'node' | 'cluster';
 
@@ -309,7 +310,7 @@ function labelRoute(
     {
       schema: {
         operationId: `label${operation}`,
-        summary: `Changes the labels of a running ${kind}`,
+        summary: `Changes or confirms the labels of a running ${kind}`,
         tags,
         params,
         body: labelNodeBodySchema,
@@ -317,10 +318,13 @@ function labelRoute(
       },
       config: { ...config, errors: [...config.errors, 'limit_reached'] },
     },
-    (request, reply) => {
-      const { name } = request.params;
-      const { labels } = request.body;
-      return write(request, reply, '/labels', name, { type: 'labelNode', node: name, labels });
+    async (request, reply) => {
+      const { body, params } = request;
+      const own = { type: 'labelNode', node: params.name, ...body } as const;
+      const outcome = await write(request, reply, '/labels', params.name, own);
+      const below = splitBelow(params.name);
+      const isConfirmed = below && (await confirmForwarded(request, below.child, body));
+      return isConfirmed ? { ...outcome, effect: 'changed' as const } : outcome;
     },
   );
 }

@@ -2,6 +2,7 @@
 
 import type { Readable } from 'node:stream';
 import { ACCEPT_HEADER } from '../../changes/core/change.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   completeUpgrade,
@@ -11,8 +12,11 @@ import {
 } from '../../io/web-socket-proxy.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import type { ForwardedRequest } from '../feature.ts';
+import { readBodyText } from '../request-body.ts';
+import { labelNodeBodySchema } from '../schemas.ts';
 import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
+import { confirmForwarded, isLabelPath } from './forwarded-labels.ts';
 
 /**
  * The cluster may take long to begin its response, because it receives a body over a slow link or
@@ -70,7 +74,9 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           readonly '*': string;
         };
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
-        const body = await bodyOf({ request, cluster: name, path: rest }, context);
+        const isLabelling = method === 'POST' && isLabelPath(rest);
+        const labelling = isLabelling && (await readBodyText(request, context, 'the request'));
+        const body = labelling || (await bodyOf({ request, cluster: name, path: rest }, context));
         const isDebug = isUpgrade(request.raw);
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
@@ -93,6 +99,12 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           completeUpgrade(reply.hijack().request.raw, answer);
           return;
         }
+        const labels = labelling && labelNodeBodySchema.safeParse(parseJson(labelling)).data;
+        if (labels && answer.statusCode === 200)
+          await confirmForwarded(request, name, labels).catch((error: unknown) => {
+            answer.destroy();
+            throw error;
+          });
         await sendStream(
           reply,
           answer.statusCode ?? 502,

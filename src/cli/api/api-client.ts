@@ -289,8 +289,16 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, body);
   }
 
-  label(kind: ChildKind, name: string, labels: LabelChanges): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/labels`, { labels });
+  label(
+    kind: ChildKind,
+    name: string,
+    labels: LabelChanges,
+    confirm?: readonly string[],
+  ): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/labels`, {
+      labels,
+      confirm,
+    });
   }
 
   removeChild(kind: ChildKind, name: string, acceptsLoss = false): Promise<ApplyOutcome> {

@@ -7,6 +7,7 @@ import {
   formatLabels,
   type KindColumn,
   type ResourceKind,
+  withPending,
 } from '../../core/kinds/kind.ts';
 import { formatChildState } from '../../core/model/child-state.ts';
 import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
@@ -168,7 +169,11 @@ const childColumns: readonly Column<ChildView>[] = [
   {
     head: 'LABELS',
     wide: true,
-    cell: (view) => distinct(view, (group) => [formatLabels(group.labels)].filter(Boolean)),
+    cell: (view) =>
+      withPending(
+        distinct(view, (group) => [formatLabels(group.labels)].filter(Boolean)),
+        view.pendingLabels,
+      ),
   },
   { head: 'VERSION', wide: true, cell: (view) => view.software },
   {
@@ -185,6 +190,7 @@ const childName: readonly Column<ChildView>[] = [
     head: 'STATE',
     cell: (view) => {
       const labels = new Set(problemsIn(view.summary).map((one) => ruleOf(one).label));
+      if (view.pendingLabels) labels.add('pending labels');
       return toned([formatChildState(view.state), ...labels].join(', '));
     },
   },

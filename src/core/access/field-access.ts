@@ -244,6 +244,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> & Record<'env' | 'files', 'harmless'> 
   // `hostAccessOf` classifies the spec that each patch produces.
   sitePatches: 'harmless',
   siteTable: 'harmless',
+  isConfidential: 'harmless',
   stdinOpen: 'harmless',
   stopGrace: 'harmless',
   stopSignal: 'harmless',

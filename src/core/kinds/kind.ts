@@ -65,6 +65,11 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
     .join(',');
 }
 
+/** Appends the pending labels of a child to its other labels, as `(pending: zone=hq)`. */
+export function withPending(labels: string, pending: readonly string[] | undefined): string {
+  return pending ? `${labels} (pending: ${pending.join(',')})`.trimStart() : labels;
+}
+
 export interface MemberEffect {
   readonly kind: string;
   /** The name without the namespace. */

@@ -114,6 +114,7 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
   shmSize: 'portable',
   sitePatches: 'portable',
   siteTable: 'portable',
+  isConfidential: 'portable',
   stdinOpen: 'portable',
   stopGrace: 'portable',
   stopSignal: 'portable',

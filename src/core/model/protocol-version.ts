@@ -71,6 +71,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     init: 1,
     initrd: 1,
     ipc: 1,
+    isConfidential: 1, // an older cluster ignores it
     isolation: 1,
     kernel: 1,
     macAddress: 1,

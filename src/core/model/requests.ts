@@ -4,6 +4,7 @@ import type { FeatureRequest } from '../../features/requests.ts';
 import type { Result } from '../base/result.ts';
 import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
+import type { LabelClaims } from './label-claims.ts';
 import type { LabelChanges } from './labels.ts';
 import type { LinkSettings } from './messages/link-settings.ts';
 import type { ChildKind } from './messages/membership.ts';
@@ -120,7 +121,12 @@ export type ClientRequest =
    * Changes the labels of a node, or the trusted labels of a cluster. They take precedence over
    * announced labels.
    */
-  | { readonly type: 'labelNode'; readonly node: string; readonly labels: LabelChanges }
+  | {
+      readonly type: 'labelNode';
+      readonly node: string;
+      readonly labels: LabelChanges;
+      readonly confirm?: LabelClaims | undefined;
+    }
   /** Keeps instances away from a volume while its child deletes the data. */
   | {
       readonly type: 'beginVolumeDeletion';

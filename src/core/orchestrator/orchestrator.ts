@@ -53,6 +53,7 @@ import { ChildSessions } from './children/child-sessions.ts';
 import { areAllHeld } from './children/children.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
+import { LabelDecider } from './children/label-decider.ts';
 import { Observations } from './children/observations.ts';
 import { noticeRefusal } from './children/refusals.ts';
 import { type LocalClass, OrchestratorContext } from './context.ts';
@@ -116,6 +117,7 @@ export class Orchestrator {
     const deciders = [
       ...this.#features,
       new CleanupDecider(context, this.#parent, this.#features),
+      new LabelDecider(context),
       new VolumeDecider(context),
       new TokenExpiryDecider(context),
     ];

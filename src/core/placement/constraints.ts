@@ -10,6 +10,12 @@
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
+import {
+  confirmedValuesOf,
+  describePending,
+  isConfirmed,
+  type LabelClaims,
+} from '../model/label-claims.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
@@ -36,6 +42,7 @@ export type PlacementRefusalKind =
   | 'runtime'
   | 'labels'
   | 'location'
+  | 'pending_label'
   | 'area'
   | 'combination' // each constraint is met by some node, all of them by none
   | 'devices'
@@ -147,15 +154,24 @@ export interface GroupConstraint {
    * container, label gpu=yes".
    */
   readonly term: string;
-  readonly check: (group: SummaryGroup, candidate: Pick<Candidate, 'kind' | 'name'>) => Certainty;
+  readonly check: (group: SummaryGroup, candidate: ClaimingChild) => Certainty;
   /**
    * Why no group meets the constraint. Completes a sentence that begins with the name of the child.
    */
-  readonly reason: (groups: readonly SummaryGroup[], kind: Candidate['kind']) => string;
+  readonly reason: (
+    groups: readonly SummaryGroup[],
+    kind: Candidate['kind'],
+    candidate: ClaimingChild,
+  ) => string;
 }
 
+type ClaimingChild = Pick<Candidate, 'kind' | 'name' | 'confirmedLabels'>;
+
 export function groupConstraintsOf(
-  demand: Pick<Demand, 'architectures' | 'runtime' | 'engine' | 'labels' | 'location' | 'area'>,
+  demand: Pick<
+    Demand,
+    'architectures' | 'runtime' | 'engine' | 'labels' | 'location' | 'area' | 'isConfidential'
+  >,
 ): readonly GroupConstraint[] {
   const { architectures, area, engine, labels, location, runtime } = demand;
   return [
@@ -165,7 +181,33 @@ export function groupConstraintsOf(
     ...labels.map(([key, value]) => labelConstraint(key, value)),
     ...(location === null ? [] : [locationConstraint(location)]),
     ...(area === null ? [] : [areaConstraint(area)]),
+    ...(demand.isConfidential ? [confirmationConstraint({ labels, location })] : []),
   ];
+}
+
+/** It comes last, so it is the reason only for a child whose claims meet the other constraints. */
+function confirmationConstraint(demand: Pick<Demand, 'labels' | 'location'>): GroupConstraint {
+  return {
+    kind: 'pending_label',
+    term: 'confirmed labels',
+    check: (_, child) => (findUnconfirmed(demand, child).length === 0 ? YES : NO),
+    reason: (_groups, _kind, child) => describePending(findUnconfirmed(demand, child), child),
+  };
+}
+
+/** The labels that the demand asks for, and that are not confirmed for the child. */
+export function findUnconfirmed(
+  { labels, location }: Pick<Demand, 'labels' | 'location'>,
+  { confirmedLabels, kind, name }: ClaimingChild,
+): LabelClaims {
+  if (!confirmedLabels) return [];
+  const claims = labels.map(([key, value]) => `${key}=${value}`);
+  const unconfirmed = claims.filter((claim) => !isConfirmed(confirmedLabels, claim));
+  if (location === null) return unconfirmed;
+  const { mayBeAny, values } = confirmedValuesOf(confirmedLabels, 'location');
+  const names = kind === 'cluster' ? [name, ...values] : values;
+  const isThere = mayBeAny || names.some((one) => one.toLowerCase() === location);
+  return isThere ? unconfirmed : [...unconfirmed, `location=${location}`];
 }
 
 function architectureConstraint(accepted: readonly string[]): GroupConstraint {

@@ -22,6 +22,7 @@ const REASONS: Readonly<Record<PlacementRefusalKind, RejectionReason>> = {
   runtime: 'unsuitable',
   labels: 'unsuitable',
   location: 'unsuitable',
+  pending_label: 'unsuitable',
   area: 'unsuitable',
   combination: 'unsuitable',
   devices: 'resources',

@@ -51,10 +51,12 @@ export function suitsAvailableNode(demand: Demand, candidate: Candidate): boolea
 /**
  * Whether `placement` may select any node of the candidate, available or not. Runtimes, devices and
  * capacity are ignored, because a container engine may be down or a camera unplugged only
- * temporarily.
+ * temporarily. So are pending labels (labels/pending-stops-nothing).
  */
 export function matchesPlacement(demand: Demand, candidate: Candidate): boolean {
-  const constraints = demand.constraints.filter(({ kind }) => kind !== 'runtime');
+  const constraints = demand.constraints.filter(
+    ({ kind }) => kind !== 'runtime' && kind !== 'pending_label',
+  );
   return explainPermanently({ ...demand, constraints, need: ZERO }, candidate) === null;
 }
 
@@ -90,7 +92,8 @@ function refusalByGroups(
     const isMet = (group: SummaryGroup): boolean => check(group, candidate) !== NO;
     const narrowed = matching.filter(isMet);
     if (narrowed.length === 0) {
-      if (!summary.groups.some(isMet)) return { kind, detail: reason(summary.groups, childKind) };
+      if (!summary.groups.some(isMet))
+        return { kind, detail: reason(summary.groups, childKind, candidate) };
       const terms = demand.constraints.slice(0, at + 1).map(({ term }) => term);
       return { kind: 'combination', detail: `has no single node with all of: ${terms.join(', ')}` };
     }

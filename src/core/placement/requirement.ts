@@ -8,6 +8,7 @@ import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
 import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
+import type { LabelClaims } from '../model/label-claims.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
@@ -37,6 +38,8 @@ export interface Requirement {
    * name inside a cluster does not match.
    */
   readonly isNodeHere?: boolean | undefined;
+  /** Whether only confirmed labels count (labels/confirmed-for-secrets). */
+  readonly isConfidential?: boolean | undefined;
 }
 
 export interface Candidate {
@@ -50,6 +53,8 @@ export interface Candidate {
   readonly cordoned: boolean;
   /** Set if the child runs only the work of one namespace. */
   readonly dedication?: Dedication | undefined;
+  /** Undefined if all labels of the summary count as confirmed. */
+  readonly confirmedLabels?: LabelClaims | undefined;
   /** How many instances of the same service the child has. */
   readonly instancesOfService: number;
   /** The child's protocol version. */
@@ -71,6 +76,7 @@ export interface Demand {
   /** The acceptable architectures, by their canonical names. Empty if any architecture will do. */
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
+  readonly isConfidential?: true | undefined;
   readonly area: { readonly center: Point; readonly radiusKm: number } | null;
   /** The position from which the policy `nearest` measures distances. */
   readonly near: Point | null;
@@ -104,6 +110,7 @@ export function demandOf(requirement: Requirement): Demand {
     engine: engineNeedOf(spec),
     architectures: placement.architecture.map(canonicalArchitecture),
     labels: Object.entries(placement.labels),
+    isConfidential: requirement.isConfidential || undefined,
     area: area && center && { center, radiusKm: area.radiusKm },
     near: placement.near ?? center,
     location:

@@ -168,7 +168,7 @@ function followLone(step: RevisionStep, service: ServiceRecord): void {
 /** Neither settings nor the count are part of a release. `tendril scale` changes the count too. */
 function isSameRelease(members: readonly StoredMember[], others: readonly StoredMember[]) {
   const comparable = ({ kind, spec }: StoredMember) => {
-    const { replicas, sealed, siteTable, ...rest } = spec as Partial<ServiceSpec>;
+    const { isConfidential, replicas, sealed, siteTable, ...rest } = spec as Partial<ServiceSpec>;
     return [kind, rest, typeof replicas === 'string' && replicas];
   };
   return isEqual(members.map(comparable), others.map(comparable));

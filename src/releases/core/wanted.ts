@@ -9,6 +9,7 @@
  *    rolled back there, merely because the parent returns to it after a later release has failed.
  */
 
+import { isWithheldFromAny } from '../../services/scheduling/core/confidential.ts';
 import { must } from '../../core/base/assert.ts';
 import type { SentAssignment } from '../../core/model/messages/messages.ts';
 import { isUndone } from '../../core/model/rollouts/orders.ts';
@@ -117,7 +118,8 @@ export function adoptWanted(
     current.parentVersion !== service.wanted?.version &&
     !service.pendingSwitch &&
     hasActivation(service, 'held');
-  if (change === 'instances' || (change === 'settings' && isHeld)) return false;
+  if (change === 'instances') return false;
+  if (change === 'settings' && (isHeld || isWithheldFromAny(state, spec, service))) return false;
   // The parent may have rolled back too, in which case it now wants the program that runs.
   if (current?.cause === 'failure') current.cause = 'apply';
   if (change === 'settings') changeSettings(state, service, spec, changes);

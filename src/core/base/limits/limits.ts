@@ -97,6 +97,8 @@ export const limits = {
   tokens: 1_000,
   /** Labels of one service or node. Protects the size of summaries. */
   labels: 64,
+  /** Confirmed labels of one child, of which its first report may use half. Protects the state. */
+  confirmedLabels: 2_048,
   /** Characters of a label's value. Protects the size of summaries. */
   labelValueLength: 253,
   /**

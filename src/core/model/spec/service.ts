@@ -530,6 +530,8 @@ interface SpecContents {
   readonly namespace?: string | undefined;
   readonly application?: ApplicationMembership | undefined;
   readonly sealed?: UsedSecrets | undefined;
+  /** Tells a cluster that the program has a config or a private image, which it cannot see. */
+  readonly isConfidential?: true | undefined;
   /** Set if the spec uses values, labels or secrets that differ by site. */
   readonly siteTable?: SiteTable | undefined;
   /** Only in the declared spec of a per-site project. It becomes a column of the table. */

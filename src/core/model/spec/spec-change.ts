@@ -53,7 +53,13 @@ export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
  * ciphertexts, which differ even for the same contents, and a numeric `replicas`, which is not sent
  * to children. `per-node` and `per-site` are sent, so they are kept.
  */
-function settingsOf({ replicas, sealed, siteTable: _, ...spec }: ServiceSpec): unknown {
+function settingsOf({
+  isConfidential,
+  replicas,
+  sealed,
+  siteTable: _,
+  ...spec
+}: ServiceSpec): unknown {
   const places = typeof replicas === 'number' ? null : replicas;
   return { ...spec, replicas: places, sealed: sealed?.used };
 }
@@ -90,6 +96,7 @@ export function programOf({
   placement,
   priority,
   files,
+  isConfidential,
   sealed,
   selfOrganising,
   publish,
@@ -134,7 +141,10 @@ function acceptedNodesOf({ placement: { policy, ...conditions } }: ServiceSpec):
 /** The fields in which the specs differ, such as `image: web:1 -> web:2` or `env.LEVEL`. */
 export function changedFields(before: ServiceSpec, after: ServiceSpec): string[] {
   const [old, now] = [before, after].map(
-    (spec) => writeSpec({ ...spec, replicas: 1 }) as Readonly<Record<string, unknown>>,
+    (spec) =>
+      writeSpec({ ...spec, isConfidential: undefined, replicas: 1 }) as Readonly<
+        Record<string, unknown>
+      >,
   );
   return fieldNames(old, now).flatMap((name) => {
     const [from, to] = [old?.[name], now?.[name]];

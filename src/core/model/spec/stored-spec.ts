@@ -29,6 +29,7 @@ const contents = {
   namespace: z.optional(namespaceNameSchema),
   application: z.optional(membershipSchema),
   sealed: z.optional(sealedSecretsSchema),
+  isConfidential: z.optional(z.literal(true)),
   siteTable: z.optional(siteTableSchema),
   sitePatches: z.optional(sitePatchesSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),

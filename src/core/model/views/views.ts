@@ -229,6 +229,11 @@ export const childViewSchema = z.strictObject({
   instances: z.int(),
   summary: z.nullable(summarySchema),
   /**
+   * The claims that draw no secret, config or private image until they are confirmed: `KEY=VALUE`,
+   * `KEY-` for a label that a node has dropped, `KEY` for any value and `*` for any label.
+   */
+  pendingLabels: z.optional(z.array(z.string())),
+  /**
    * The resource usage of a connected node in the last minute. As with `lastHeardMs`, a change of
    * only this field is not sent to watches.
    */

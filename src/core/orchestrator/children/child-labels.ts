@@ -1,5 +1,7 @@
 /** Determines which children of an orchestrator may have nodes that match a label selector. */
 
+import { includeUnavailable } from '../../capacity/summaries.ts';
+import { confirmedValuesOf, type LabelClaims } from '../../model/label-claims.ts';
 import { isTrustedLabel } from '../../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
 import {
@@ -17,6 +19,8 @@ export interface LabelledChild {
   /** The cluster that the child is, or belongs to. */
   readonly cluster: string;
   readonly summary: Summary;
+  /** Undefined if all labels of the summary count as confirmed. */
+  readonly confirmedLabels?: LabelClaims | undefined;
 }
 
 /** Cached, because parsing labels takes longer than comparing them. */
@@ -58,6 +62,31 @@ export function mayMatch(
       ...labels,
     }) && mayHaveName(select, child.summary)
   );
+}
+
+/**
+ * Whether the child's confirmed labels allow a node that matches the selector, whatever the child
+ * claims now (labels/confirmed-for-secrets).
+ */
+export function isConfirmedFor(select: Selector, child: LabelledChild): boolean {
+  const { confirmedLabels } = child;
+  if (!confirmedLabels) return true;
+  return select.every((condition) => {
+    const { key } = condition;
+    const { mayBeAbsent, mayBeAny, values } = confirmedValuesOf(confirmedLabels, key);
+    if (mayBeAny || values.some((value) => matches([condition], { [key]: value }))) return true;
+    if (!mayBeAbsent) return false;
+    // Without the label, a property such as the name of the site has its place.
+    const summary = unlabelled.getOrInsertComputed(child.summary, withoutLabels);
+    return maySelect([condition], { ...child, summary });
+  });
+}
+
+const unlabelled = new WeakMap<Summary, Summary>();
+
+function withoutLabels(summary: Summary): Summary {
+  const all = includeUnavailable(summary);
+  return { ...all, groups: all.groups.map((one) => ({ ...one, labels: {}, unclearLabels: [] })) };
 }
 
 /** Whether the cluster may have a node of the wanted name. */

@@ -15,6 +15,7 @@ import { formatDuration } from '../../base/duration.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
+import { claimsOfChanges, keyOfClaim } from '../../model/label-claims.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
 import { describeLink, pickLinkSettings } from '../../model/messages/link-settings.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
@@ -29,6 +30,7 @@ import type { ChildState } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { admit, findToken, storeToken, timeForToken } from './admission.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
+import { confirmLabels } from './confirmed-labels.ts';
 import { changeLabels } from './node-labels.ts';
 
 export const registerChild: RequestHandler<'registerChild'> = (state, request, changes, atMs) => {
@@ -138,7 +140,8 @@ export const drainChild: RequestHandler<'drainChild'> = (state, request, changes
   return ok({ effect: 'changed', name: child });
 };
 
-export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, changes) => {
+export const labelNode: RequestHandler<'labelNode'> = (state, request, changes) => {
+  const { confirm = [], labels, node } = request;
   const member = state.children.get(node);
   if (!member) return refuseRequest('not_found', `node ${node}`);
   if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
@@ -152,8 +155,18 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
       'limit_reached',
       `at most ${limits.labels} labels of ${node} can be changed`,
     );
-  if (isEqual(changed, member.labels)) return ok({ effect: 'unchanged', name: node });
-  changeLabels(member, changed, changes);
+  const before = member.confirmedLabels;
+  // The labels that were set for a node take precedence over its claims, confirmed or not.
+  const own = confirm.filter((claim) => !Object.hasOwn(changed, keyOfClaim(claim)));
+  if (!confirmLabels(member, [...own, ...claimsOfChanges(labels)], changes))
+    return refuseRequest(
+      'limit_reached',
+      `${node} can have at most ${limits.confirmedLabels} confirmed labels`,
+    );
+  const isRelabelled = !isEqual(changed, member.labels ?? (request.confirm && {}));
+  if (isRelabelled) changeLabels(member, changed, changes);
+  else if (member.confirmedLabels === before) return ok({ effect: 'unchanged', name: node });
+  else changes.event(subjectOf(member), 'labels confirmed');
   return ok({ effect: 'changed', name: node });
 };
 

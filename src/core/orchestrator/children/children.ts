@@ -32,6 +32,7 @@ export function renewChild(
   const hadWork = mayHaveWork(member);
   if (member.record.isRevoked) {
     removeRevocation(state, keyIdOf(record)); // the same box may have turned up again
+    member.confirmedLabels = undefined;
     changes.event(subjectOf(member), 'joined in place of the revoked machine');
   }
   member.record = member.record.isHeld ? { ...record, isHeld: true } : record;

@@ -23,6 +23,7 @@ import {
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
 import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
+import { needsConfirmedLabels } from '../../../services/scheduling/core/confidential.ts';
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { activationIn } from '../../../services/waves/core/orders.ts';
@@ -59,11 +60,8 @@ export function assignmentFor(
   cluster: PlaceValues,
 ): SentAssignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  const { toCluster, toNode } = sentSpecsOf(
-    state.specOf(asAssigned(instance)),
-    cluster,
-    state.name,
-  );
+  const assigned = state.specOf(asAssigned(instance));
+  const { toCluster, toNode } = sentSpecsOf(state, service, assigned, cluster);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   const name = instance.child ?? '';
   const spec = isCluster
@@ -363,12 +361,19 @@ interface SentSpecs {
 const sentSpecs = new WeakMap<ServiceSpec, SentSpecs>();
 
 /** The specs that are sent to children. All instances of a service share the same object. */
-function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues, name: string): SentSpecs {
+function sentSpecsOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  spec: ServiceSpec,
+  cluster: PlaceValues,
+): SentSpecs {
   const known = sentSpecs.get(spec);
   if (known) return known;
+  const { isConfidential: _, ...toNode } = withClusterValues(specForChild(spec, ''), cluster);
+  const mark = needsConfirmedLabels(state, spec, service) && { isConfidential: true as const };
   const sent = {
-    toNode: { ...withClusterValues(specForChild(spec, ''), cluster), replicas: 1 },
-    toCluster: specOfAssignment(withoutOwnName(spec, name)),
+    toNode: { ...toNode, replicas: 1 },
+    toCluster: specOfAssignment({ ...withoutOwnName(spec, state.name), ...mark }),
   };
   sentSpecs.set(spec, sent);
   return sent;

@@ -1,7 +1,7 @@
 /**
  * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets the ones
- * that match its labels: a node for itself, a cluster for its nodes. A child lists what it has in
- * its hello, so after reconnecting it gets only what has changed.
+ * that match its confirmed labels: a node for itself, a cluster for its nodes. A child lists what it
+ * has in its hello, so after reconnecting it gets only what has changed.
  *
  * A node that moves from its home into a formed cluster keeps the files that both want it to have,
  * so the cluster sends nothing until it has heard from the home.
@@ -11,6 +11,7 @@ import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
+import { describePending } from '../../model/label-claims.ts';
 import type {
   ContentsOrders,
   ContentsProgress,
@@ -24,7 +25,8 @@ import { claimOn, managedClusterOf } from '../state/queries.ts';
 import type { ChildState, ResourceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { ViewContext } from '../views/views.ts';
-import { type LabelledChild, maySelect } from './child-labels.ts';
+import { isConfirmedFor, type LabelledChild, maySelect } from './child-labels.ts';
+import { confirmedLabelsOf, pendingLabelsOf } from './confirmed-labels.ts';
 import { withoutChanges } from './desired.ts';
 import { summaryOf } from './node-labels.ts';
 import type { ObservedChild } from './observed-child.ts';
@@ -70,9 +72,10 @@ export class NodeContentsSender {
     if (managedClusterOf(state) !== null && state.upstream === null) return;
     const wanted = wantedContents(state, member, link, this.#all);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
-    const set = [...wanted.values()].filter(
-      ({ digest, id }) => link.sentContents.get(id) !== digest,
-    );
+    const child = labelledChild(state, member, link);
+    const set = [...wanted.values()]
+      .filter(({ digest, id }) => link.sentContents.get(id) !== digest)
+      .filter((one) => child && isConfirmedFor(selectorOf(one), child));
     const sent = set.map((one) => this.#forChild(one, member));
     this.#sendAll(name, link, { set: sent, unset });
   }
@@ -135,7 +138,10 @@ function allContents(state: OrchestratorState): ReadonlyMap<string, NodeContents
   return new Map([...all.map((one) => [one.id, one] as const), ...state.parentContents]);
 }
 
-/** The configs and secrets that the child should have, by id. */
+/**
+ * The configs and secrets that the child should have or may keep, by id. Only the child's own word
+ * shows what it has, so that is no reason to send it anything.
+ */
 export function wantedContents(
   state: OrchestratorState,
   member: ChildState,
@@ -144,10 +150,15 @@ export function wantedContents(
 ): ReadonlyMap<string, NodeContents> {
   const child = labelledChild(state, member, link);
   if (child === null) return new Map();
-  // Keep what a cluster has already been sent, because its summary stops showing matching nodes
-  // while they are offline.
-  const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
-  return new Map([...all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)));
+  const isWanted = (one: NodeContents) => {
+    const [select, digest] = [selectorOf(one), link.sentContents.get(one.id)];
+    if (maySelect(select, child)) return digest !== undefined || isConfirmedFor(select, child);
+    // Keep what a cluster has already been sent, because its summary stops showing matching nodes
+    // while they are offline.
+    if (child.kind === 'node' || digest === undefined) return false;
+    return digest === one.digest || !member.confirmedLabels || isConfirmedFor(select, child);
+  };
+  return new Map([...all].filter(([, one]) => isWanted(one)));
 }
 
 function sizeOfContents({ data, sealed = [] }: NodeContents): number {
@@ -215,7 +226,10 @@ function labelledChild(
 ): LabelledChild | null {
   const { kind, name } = member.record;
   const summary = summaryOf(member, link);
-  return summary && { name, kind, cluster: kind === 'cluster' ? name : state.name, summary };
+  const cluster = kind === 'cluster' ? name : state.name;
+  return (
+    summary && { name, kind, cluster, summary, confirmedLabels: confirmedLabelsOf(member, link) }
+  );
 }
 
 /**
@@ -243,7 +257,7 @@ export function progressOf(
     const child = member && labelledChild(state, member, link);
     // Skip a free node that has joined a formed cluster, because that cluster's report counts it.
     const claim = member?.record.isFree ? claimOn(state, name) : null;
-    if (!child || claim?.isMember || claim?.isFormerMember) continue;
+    if (!member || !child || claim?.isMember || claim?.isFormerMember) continue;
     const report = link.contents.get(contents.id);
     if (report?.digest === contents.digest) {
       ready += report.ready;
@@ -252,7 +266,11 @@ export function progressOf(
         examples.push({ node: node === '' ? name : `${name}/${node}`, reason });
     } else if (maySelect(selectorOf(contents), child)) {
       lacking += 1;
-      examples.push({ node: name, reason: link.session === null ? 'is not connected' : '' });
+      const isPending = !isConfirmedFor(selectorOf(contents), child);
+      const reason = isPending
+        ? describePending(pendingLabelsOf(member, link).slice(0, 3), child)
+        : '';
+      examples.push({ node: name, reason: link.session === null ? 'is not connected' : reason });
     }
   }
   return { ready, lacking, examples: examples.slice(0, limits.lackingNodes) };

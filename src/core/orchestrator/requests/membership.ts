@@ -1,6 +1,7 @@
 /** The requests about children, replicas and tokens. */
 
 import { revokeSite } from '../../../services/sites/core/revoke-site.ts';
+import { isConfirmed } from '../../model/label-claims.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { createToken, revokeToken } from '../access/token-requests.ts';
@@ -70,9 +71,16 @@ export const MEMBERSHIP_REQUESTS = {
   labelNode: {
     since: 1,
     needs: needsNodesWrite,
-    audit: ({ node }) => ({
+    audit: ({ confirm, node }) => ({
       ...ofChild(node, 'label'),
-      read: (state) => ({ labels: { ...state.children.get(node)?.labels } }),
+      read(state) {
+        const { confirmedLabels = [], labels } = state.children.get(node) ?? {};
+        const confirmed = confirm?.map((claim) => [claim, isConfirmed(confirmedLabels, claim)]);
+        return {
+          labels: { ...labels },
+          ...(confirmed && { confirmed: Object.fromEntries(confirmed) }),
+        };
+      },
     }),
     quota: null,
     createsIn: null,

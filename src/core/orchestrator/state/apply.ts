@@ -29,6 +29,7 @@ import { refuseBeyondRights } from '../access/sender-rights.ts';
 import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
+import { recordFirstLabels } from '../children/confirmed-labels.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest, definitionOf } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
@@ -123,6 +124,9 @@ export function applyCommand(
       return;
     case 'tokensExpired':
       recordExpiries(state, command.ids);
+      return;
+    case 'labelsReported':
+      for (const reported of command.children) recordFirstLabels(state, reported, changes);
       return;
     case 'volumesReported':
       for (const reported of command.children)

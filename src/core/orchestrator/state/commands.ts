@@ -8,6 +8,7 @@ import type { MoveVerdict } from '../../../services/self-organising/core/arrival
 import type { SenderRights } from '../../access/principal.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
+import type { LabelClaims } from '../../model/label-claims.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/messages/publication.ts';
@@ -333,6 +334,11 @@ export type Command =
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
   /** These tokens, declared here or above, stay expired (access/expiry-is-final). */
   | { readonly type: 'tokensExpired'; readonly ids: readonly string[] }
+  /** The labels in the first report of each of these children. */
+  | {
+      readonly type: 'labelsReported';
+      readonly children: readonly { readonly child: string; readonly claims: LabelClaims }[];
+    }
   /** The list of volumes of each of these children. */
   | {
       readonly type: 'volumesReported';

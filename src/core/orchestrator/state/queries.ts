@@ -25,6 +25,8 @@ export interface StateQueries {
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
   /** Whether the member of a release needs an image that this orchestrator no longer has. */
   lacksImage?(state: OrchestratorState, member: MemberRequest): boolean;
+  /** Whether the program has an image that was pushed here, or resolved with a login. */
+  hasPrivateImage?(state: OrchestratorState, spec: ServiceSpec, namespace: string): boolean;
   /** The images that exist only here, which a backup includes in this order while it has space. */
   pushedImages?(state: OrchestratorState): readonly { name: string; folders: BlobReference[] }[];
   /** The members of this orchestrator's own formation, and of the clusters that it has formed. */
@@ -39,6 +41,8 @@ export interface StateQueries {
   workIn?(state: OrchestratorState, namespace: string): readonly string[];
   /** Whether the feature is creating a cluster of this name, which may not have joined yet. */
   createsCluster?(state: OrchestratorState, name: string): boolean;
+  /** The labels of the nodes that the feature has put into this cluster, as claims. */
+  labelsGivenTo?(state: OrchestratorState, cluster: string): readonly string[];
   /** The namespace to which the feature has dedicated this child, if any. */
   dedicatedTo?(state: OrchestratorState, child: string): string | undefined;
   /** The children that must not get new data now, each with the reason. */

@@ -7,6 +7,7 @@ import type { MemberMachines } from '../../../services/enrolment/core/member-mac
 import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
+import type { LabelClaims } from '../../model/label-claims.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { BackupOrders } from '../../model/messages/backup-orders.ts';
 import type { LinkSettings } from '../../model/messages/link-settings.ts';
@@ -497,6 +498,8 @@ export interface ChildState {
   traffic?: LinkTraffic | undefined;
   /** The label changes that operators have made for this child (see node-labels.ts). */
   labels?: LabelChanges | undefined;
+  /** Absent until the child's first report (see confirmed-labels.ts). */
+  confirmedLabels?: LabelClaims | undefined;
   /**
    * The last stored status of this cluster and of the clusters below it, by their path relative to
    * it (site-store.ts).

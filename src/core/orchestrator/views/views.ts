@@ -25,6 +25,7 @@ import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
 import { summariseRefusals } from '../../placement/explain.ts';
 import { accessIndexOf } from '../access/access-state.ts';
+import { pendingLabelsOf } from '../children/confirmed-labels.ts';
 import { isSilent, lostAfterMs, offlineForMs } from '../children/failure-detection.ts';
 import { dropGraceMs } from '../children/flaky-links.ts';
 import { summaryOf } from '../children/node-labels.ts';
@@ -301,6 +302,7 @@ export function childView(name: string, context: ViewContext): ChildView {
     lastHeardMs: link?.hasConnected ? link.lastHeardMs : null,
     instances: context.state.countOn(name),
     summary: link ? summaryOf(member, link) : null,
+    ...showPendingLabels(name, context),
     ...(reportIntervalMs !== undefined && { reportIntervalMs }),
     ...(link?.session && { heartbeatMs: link.sentHeartbeatMs }),
     ...linkSettingsOf(context.state, name),
@@ -308,6 +310,18 @@ export function childView(name: string, context: ViewContext): ChildView {
     ...(link && { lostAfterMs: timeoutMsOf(record.kind, link, context.nowMs) }),
     ...(use && { use }),
   };
+}
+
+/** A child has no pending labels to show before its first report. */
+export function showPendingLabels(
+  name: string,
+  { observations, state }: ViewContext,
+): Pick<ChildView, 'pendingLabels'> {
+  const member = state.children.get(name);
+  const all = member?.confirmedLabels
+    ? pendingLabelsOf(member, observations.children.get(name))
+    : [];
+  return all.length > 0 ? { pendingLabels: all.slice(0, limits.labels) } : {};
 }
 
 /** Ignores an unconfirmed change of the interval, which lasts only for a round trip. */

@@ -13,6 +13,11 @@ export const imageQueries: StateQueries = {
     const images = program ? imagesOf(program, namespaceOf(member.name)) : [];
     return images.some((id) => !state.part(ImageTable).get(id));
   },
+  hasPrivateImage: (state, spec, namespace) =>
+    imagesOf(spec, namespace).some((id) => {
+      const { login, pushedWith } = state.part(ImageTable).get(id) ?? {};
+      return (login ?? pushedWith) !== undefined;
+    }),
   pushedImages: (state) =>
     state
       .part(ImageTable)

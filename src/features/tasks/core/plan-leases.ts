@@ -6,7 +6,11 @@
 import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
-import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
+import {
+  isConfirmedFor,
+  type LabelledChild,
+  mayMatch,
+} from '../../../core/orchestrator/children/child-labels.ts';
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
 import { isFaultyFor } from '../../../services/conditions/core/steering.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
@@ -238,6 +242,7 @@ export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
     since <= child.protocol &&
     hasVolumesFor(child, demand) &&
     admits(child.dedication, demand.namespace) &&
+    (!demand.isConfidential || isConfirmedFor(select, child)) &&
     child.summary.groups.some(
       (group) =>
         (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&

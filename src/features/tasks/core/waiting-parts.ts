@@ -29,6 +29,8 @@ export interface TaskDemand {
   /** What the program needs a container engine for, if anything. */
   readonly enginePurpose?: string | undefined;
   readonly select: Selector;
+  /** Whether only confirmed labels count for `select` (labels/confirmed-for-secrets). */
+  readonly isConfidential?: boolean | undefined;
   /** The protocol version that the child needs. */
   readonly since: number;
   readonly place?: string | undefined;
@@ -73,6 +75,7 @@ function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {
     runtime: program.runtime,
     enginePurpose: engineNeedOf(program)?.purpose,
     select: select.ok ? select.value : [],
+    isConfidential: program.isConfidential ?? (program.sealed && true),
     since: sinceOfSpec(program),
   };
   const found = { ...demand, key: JSON.stringify([demand, rules.select]) };

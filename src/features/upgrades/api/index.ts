@@ -1,9 +1,10 @@
 /** Upgrades in the API: the routes, and the orders that pass through on their way to a cluster. */
+
 import type { RouteContext } from '../../../api/context.ts';
 import type { ApiFeature, ForwardedRequest } from '../../../api/feature.ts';
+import { readBodyText } from '../../../api/request-body.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { listOrderedBlobs, upgradeOrderSchema } from '../core/schema.ts';
 import { type UpgradeRouter, upgradeRoutes } from './routes.ts';
 
@@ -28,17 +29,9 @@ export function createUpgradeApi(router: UpgradeRouter): ApiFeature {
 async function readUpgradeOrder(
   router: UpgradeRouter,
   { cluster, request }: ForwardedRequest,
-  { limits }: RouteContext,
+  context: RouteContext,
 ): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > limits.unauthenticatedBodyBytes)
-      throw new CodedError('too_large', 'the upgrade request exceeds the size limit');
-    chunks.push(chunk);
-  }
-  const text = Buffer.concat(chunks).toString();
+  const text = await readBodyText(request, context, 'the upgrade request');
   const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
   if (order && request.backend.may('system.write'))
     for (const sha256 of listOrderedBlobs(order)) router.allowPackage(cluster, sha256);

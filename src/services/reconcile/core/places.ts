@@ -25,7 +25,7 @@ import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { groupConstraintsOf } from '../../../core/placement/constraints.ts';
+import { findUnconfirmed, groupConstraintsOf } from '../../../core/placement/constraints.ts';
 import { admits } from '../../../core/placement/dedication.ts';
 import {
   explainPermanently,
@@ -41,6 +41,7 @@ import {
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { groupCountOf } from '../../autoscaling/core/scaling-groups.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
+import { explainPendingLabels } from '../../scheduling/core/confidential.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import { isChildExcluded } from '../../values/core/child-specs.ts';
 import { isPlacedByPin } from '../../waves/core/held-sites.ts';
@@ -52,7 +53,7 @@ import type { ServicePlan } from './service-plan.ts';
  * (places/otherwise-keep).
  *  - `open`: the place needs an instance.
  *  - `closed`: it gets no new instance, because its matching nodes are unavailable or cannot run
- *    the service.
+ *    the service, or because its labels are pending.
  *  - `unknown`: it gets no new instance, because it has not reported all of its nodes.
  */
 export type PlaceState = (typeof PLACE_STATES)[number];
@@ -107,6 +108,9 @@ export class PlaceFinder {
   }
 
   #stateOf(candidate: Candidate, { demand, text }: PlacementDemand): PlaceState | null {
+    // A confirmation leaves the summary as it is.
+    if (demand.isConfidential && findUnconfirmed(demand, candidate).length > 0)
+      return stateOfPlace(demand, candidate);
     const known = this.#states.get(candidate.summary) ?? new Map<string, PlaceState | null>();
     if (!known.has(text)) known.set(text, stateOfPlace(demand, candidate));
     this.#states.set(candidate.summary, known);
@@ -173,7 +177,10 @@ export function matchPlaces(plan: ServicePlan): void {
  * Why a site has no instance of its parent's service. The site reports each new assignment before
  * it has placed an instance, and must not blame its nodes for that.
  */
-export function explainNoInstance(spec: ServiceSpec, { observations, state }: ViewContext): string {
+export function explainNoInstance(spec: ServiceSpec, context: ViewContext): string {
+  const { observations, state } = context;
+  const pending = explainPendingLabels(context, spec);
+  if (pending) return reportedReason(pending);
   const demand = demandOf({ spec, tieBreaker: '', inside: [state.name] });
   const available = {
     connected: true,

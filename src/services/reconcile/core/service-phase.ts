@@ -21,6 +21,7 @@ import { explainSilence } from '../../rollouts/core/silent-sites.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { explainPendingLabels } from '../../scheduling/core/confidential.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
 import { isOnOwnNodes, ownFailureOf, ownGenerationFor } from '../../waves/core/own-release.ts';
@@ -169,7 +170,10 @@ function phaseOfActive(
   if (spec.selfOrganising && wanted === 0 && kept.length === 0)
     return { phase: 'RUNNING', reason: NO_USERS };
   if (isEverywhere && wanted === 0) {
-    const reason = explainWaitingCopies(service, context) || explainNoPlace(spec);
+    const reason =
+      explainWaitingCopies(service, context) ||
+      explainPendingLabels(context, spec, service) ||
+      explainNoPlace(spec);
     return { phase: 'REQUESTED', reason };
   }
   const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };

@@ -30,6 +30,7 @@ import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
+import { isWithheld } from '../../scheduling/core/confidential.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { additionOfSuccessor } from '../../self-organising/core/destinations.ts';
 import { holdersOf } from '../../update-locks/core/handshake.ts';
@@ -542,9 +543,16 @@ export class ServicePlan {
    * Moves the instance to the current generation without replacing it
    * (reconcile/keep-unchanged-program).
    */
-  adopt({ id }: InstanceRecord, how: { readonly isUnsent?: true } = {}): void {
+  adopt(instance: InstanceRecord, how: { readonly isUnsent?: true } = {}): void {
+    if (this.isWithheldFrom(instance)) return;
+    const { id } = instance;
     this.adopted.add(id);
     this.decisions.push({ do: 'adopt', instance: id, generation: this.generation, ...how });
+  }
+
+  /** Whether the instance's child lacks a confirmed label that the current version needs. */
+  isWithheldFrom({ child }: InstanceRecord): boolean {
+    return isWithheld(this.context.state, this.spec, this.service, child);
   }
 
   /** Stops the instance immediately, without first withdrawing its address. */

@@ -29,6 +29,7 @@ import { scalingView } from '../../autoscaling/core/scaling-views.ts';
 import { explainSilence } from '../../rollouts/core/silent-sites.ts';
 import { explainStops } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
+import { explainPendingLabels } from '../../scheduling/core/confidential.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { explainAwaited, explainPins } from '../../waves/core/reasons.ts';
@@ -56,7 +57,9 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
   const isCanaryReady = phase === 'UPDATING' && reason !== '' && reason === canaryReason(service);
   const awaits = isCanaryReady
     ? reason
-    : explainAwaitedData(instances, context) || explainAwaited(rolloutOf(context.state, service));
+    : explainAwaitedData(instances, context) ||
+      explainAwaited(rolloutOf(context.state, service)) ||
+      explainAwaitedLabels(service, instances, context);
   return {
     name: service.key,
     labels: service.labels,
@@ -100,6 +103,17 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
   };
 }
 
+/** A service with a fixed count needs no further child while it has a place for each instance. */
+function explainAwaitedLabels(
+  service: ServiceRecord,
+  instances: readonly InstanceRecord[],
+  context: ViewContext,
+): string {
+  const spec = must(service.specs.get(service.generation), 'spec');
+  const isWanting = isForEachPlace(spec) || instances.some((one) => !one.child && !one.leaving);
+  return isWanting && !service.deleting ? explainPendingLabels(context, spec, service) : '';
+}
+
 /** The instance that waits may be a successor, whose predecessor keeps the service healthy. */
 function explainAwaitedData(instances: readonly InstanceRecord[], context: ViewContext): string {
   const waiting = instances.flatMap((one) => {
@@ -117,7 +131,7 @@ function explainAwaitedData(instances: readonly InstanceRecord[], context: ViewC
  */
 function shownSpec(
   { service }: ServiceRecord,
-  { application, namespace, sealed, sitePatches, siteTable, ...spec }: ServiceSpec,
+  { application, isConfidential, namespace, sealed, sitePatches, siteTable, ...spec }: ServiceSpec,
 ): ServiceSpec {
   const named =
     spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;

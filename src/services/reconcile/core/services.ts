@@ -30,6 +30,7 @@ import {
   dropUnusedSpecs,
   isRollback,
 } from '../../rollouts/core/versions.ts';
+import { isWithheldFromAny } from '../../scheduling/core/confidential.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
@@ -122,7 +123,8 @@ export function changeService(
   const change = changeOf(present, spec);
   // The change may be the remedy, so users whose move has failed get another attempt.
   if (change !== 'none') service.failedMoves = undefined;
-  if (change === 'instances') {
+  const isBarred = change === 'settings' && isWithheldFromAny(state, spec, { declared, key: service.key });
+  if (change === 'instances' || isBarred) {
     const isSameRelease = declaredSpec === service.declared;
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease, atMs }, changes);
   } else {

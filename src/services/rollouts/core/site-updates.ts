@@ -46,6 +46,7 @@ export function runsAtOneChild({ whole }: ServicePlan): boolean {
 export function mayStayAtCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (!isOnCluster(plan, instance) || instance.move !== null || plan.isDraining(instance))
     return false;
+  if (plan.isWithheldFrom(instance)) return false;
   // A canary starts beside the old instances, unless it needs their data.
   if (plan.isCanaryWaiting && !plan.isStopFirst) return false;
   // Only this orchestrator can tell when the old instances have stopped at all of its children.

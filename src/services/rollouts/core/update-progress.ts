@@ -168,10 +168,16 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
       (one) =>
         !plan.hasCurrentVersion(one) && mayConfirmStop(plan, one) && !plan.isStoppedByOperator(one),
     )
+    .filter((one) => !awaitsConfirmation(plan, one))
     .filter(
       (one) =>
         !one.isStaging && !(isOnCluster(plan, one) && (isAtOneChild || isForEachPlace(plan.spec))),
     );
+}
+
+/** An instance that cannot move keeps its version (labels/pending-stops-nothing). */
+function awaitsConfirmation(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return isForEachPlace(plan.spec) && plan.isWithheldFrom(instance);
 }
 
 export function updateOutdated(plan: ServicePlan): void {
@@ -184,6 +190,7 @@ export function updateOutdated(plan: ServicePlan): void {
     .filter((one) => !plan.hasCurrentVersion(one) && plan.isUpdatable(one))
     .filter((one) => !one.isStaging && !mustAwaitMove(plan, one) && !plan.isBeforeSwitch(one))
     .filter((one) => !(plan.isSuccessor(one) && hasSwitched(plan, one)))
+    .filter((one) => !awaitsConfirmation(plan, one))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
   const released = new Set(

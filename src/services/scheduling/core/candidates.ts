@@ -9,9 +9,11 @@
  *  - placer/reuse-candidates: If exactly the proposed placements of a child are committed, in their
  *    order and with nothing in between, its candidate is kept and not recomputed.
  */
+
 import { assert, must } from '../../../core/base/assert.ts';
 import { problemsIn } from '../../../core/model/conditions.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
+import { confirmedLabelsOf } from '../../../core/orchestrator/children/confirmed-labels.ts';
 import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
@@ -182,10 +184,12 @@ export class Candidates {
     const connected = this.#isConnected(link);
     const cordoned = member.cordoned || member.draining;
     const dedication = dedicationOf(this.#state, name);
+    const confirmedLabels = confirmedLabelsOf(member, link);
     const same =
       before?.connected === connected &&
       before.dedication?.namespace === dedication?.namespace &&
       before.cordoned === cordoned &&
+      before.confirmedLabels === confirmedLabels &&
       before.kind === member.record.kind;
     const given = this.#given.get(name);
     if (isFresh && same && !given) return;
@@ -196,7 +200,7 @@ export class Candidates {
     const { candidate } = isFresh ? known : this.#learn(member, link, summary);
     if (connected) this.#disconnected.delete(name);
     else this.#disconnected.add(name);
-    this.#changed({ ...candidate, connected, cordoned, dedication });
+    this.#changed({ ...candidate, connected, cordoned, dedication, confirmedLabels });
   }
 
   #isConnected(link: ObservedChild): boolean {
@@ -254,6 +258,7 @@ export class Candidates {
       connected: true,
       cordoned: false,
       dedication: undefined,
+      confirmedLabels: undefined,
       instancesOfService: 0,
       protocol: link.protocol,
       usedHostPorts,
@@ -322,6 +327,7 @@ function isSame(a: Candidate | undefined, b: Candidate | undefined): boolean {
     a.summary === b.summary &&
     a.connected === b.connected &&
     a.cordoned === b.cordoned &&
+    a.confirmedLabels === b.confirmedLabels &&
     a.dedication?.namespace === b.dedication?.namespace &&
     a.kind === b.kind &&
     !hasPorts

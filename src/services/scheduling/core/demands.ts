@@ -1,4 +1,5 @@
 /** Turns the specs of services into demands for placement, once for all instances of a service. */
+
 import { requirementOf } from '../../../core/capacity/vectors.ts';
 import type {
   PlacementPolicyName,
@@ -14,6 +15,7 @@ import {
   demandOf,
   type Requirement,
 } from '../../../core/placement/requirement.ts';
+import { needsConfirmedLabels } from './confidential.ts';
 
 export interface PlacementDemand {
   readonly policy: PlacementPolicyName;
@@ -56,10 +58,11 @@ export class DemandCache {
     const ownPolicy = near ? 'nearest' : spec.placement.policy;
     const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
-    const { constraints, engine, exclude, namespace, ...compared } = demand;
+    const { constraints, engine, exclude, isConfidential, namespace, ...compared } = demand;
     // placer/deterministic-choice
     const tieBreaker = `${policy} ${JSON.stringify(compared)}`;
-    const text = `${namespace ?? ''} ${tieBreaker}${engine ? JSON.stringify(engine) : ''}`;
+    const needs = `${engine ? JSON.stringify(engine) : ''}${isConfidential ? ' confidential' : ''}`;
+    const text = `${namespace ?? ''} ${tieBreaker}${needs}`;
     const isOwnPolicy = ownPolicy !== undefined;
     const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker } };
     if (isLasting) this.#known.set(spec, { service: place.service, demanded });
@@ -80,6 +83,7 @@ export class DemandCache {
       tieBreaker: '',
       inside: [this.#state.name],
       isNodeHere,
+      isConfidential: needsConfirmedLabels(this.#state, spec, this.#state.services.get(service)),
     };
   }
 }

@@ -140,6 +140,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Version', site.software],
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
+    ['Pending labels', site.pendingLabels?.join(',') ?? ''],
     ['Time zone', spec.timeZone ?? ''],
     ...windowFields(spec, context.nowMs),
     [

@@ -1,4 +1,4 @@
-import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
+import { formatLabels, type KindColumn, withPending } from '../../../core/kinds/kind.ts';
 import type { SiteView } from './schema.ts';
 import { shownStateOf } from './site-health.ts';
 
@@ -16,8 +16,17 @@ export const siteColumns: readonly KindColumn<SiteView>[] = [
   { head: 'VERSION', value: ({ software }) => software },
   { head: 'SEEN', value: lastContact },
   { head: 'TIME ZONE', wide: true, value: ({ spec }) => spec.timeZone ?? '' },
-  { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
-  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+  {
+    head: 'LABELS',
+    wide: true,
+    value: (site) => withPending(formatLabels(site.labels), site.pendingLabels),
+  },
+  {
+    head: 'REASON',
+    value: ({ pendingLabels, reason }) => ({
+      reason: reason || (pendingLabels ? 'pending labels' : ''),
+    }),
+  },
 ];
 
 function lastContact({ lastContactMs, offlineSinceMs }: SiteView) {

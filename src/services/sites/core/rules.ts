@@ -1,8 +1,10 @@
 /** Applies and deletes Sites. Neither touches the cluster, or the status that it has reported. */
 
 import { KindRecords } from '../../../core/kinds/records.ts';
+import { claimsOfChanges } from '../../../core/model/label-claims.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
+import { confirmLabels } from '../../../core/orchestrator/children/confirmed-labels.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -32,7 +34,11 @@ export const siteRules = asInputSource<SiteSpec>(SITE_KIND, {
     const other = findSiteBySerial(state, site.spec.enrol?.serial);
     if (other && other.name !== site.name)
       return refuseRequest('conflict', `site ${other.name} has the same spec.enrol.serial`);
-    const store = () => records.store(state, site, atMs, changes);
+    const store = () => {
+      const member = state.children.get(child);
+      if (member && !isNode) confirmLabels(member, claimsOfChanges(site.labels), changes);
+      return records.store(state, site, atMs, changes);
+    };
     return records.check(state, site) ?? changeSite(state, site.name, changes, store);
   },
 

@@ -163,6 +163,8 @@ export const siteViewSchema = z.strictObject({
   name: z.string(),
   /** The labels of the Site. Labels that the site or its nodes claim are never among them. */
   labels: labelsSchema,
+  /** What the nodes of a directly connected site claim without confirmation, as in a cluster. */
+  pendingLabels: z.optional(z.array(z.string())),
   /** False for a site that has joined without a Site. */
   isDeclared: z.boolean(),
   createdAtMs: z.number(),

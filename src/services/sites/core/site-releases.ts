@@ -165,7 +165,8 @@ export class SiteReleases {
       return selectsAnyNode(spec, child) && (isInProject || below === '' || !hasJoined) ? '' : null;
     const { demand } = this.#demands.of(spec, { service: service.key });
     const dedication = dedicationOf(state, child);
-    const own = { name: child, kind: 'cluster', summary, dedication } as const;
+    const confirmedLabels = member?.confirmedLabels;
+    const own = { name: child, kind: 'cluster', summary, dedication, confirmedLabels } as const;
     const candidate = { ...AVAILABLE, ...own, protocol: demand.since };
     if (!admits(dedication, demand.namespace) || !matchesPlacement(demand, candidate)) return null;
     const refusal = explainPermanently(demand, candidate);

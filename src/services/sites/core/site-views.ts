@@ -17,7 +17,7 @@ import {
   type SiteStatus,
 } from '../../../core/model/sites/overview.ts';
 import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { showPendingLabels, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { commitOfRelease } from '../../../releases/core/numbers.ts';
 import { findClaim } from '../../enrolment/core/state.ts';
 import {
@@ -104,6 +104,7 @@ function listedSite(
   const view: SiteView = {
     name: path,
     labels: declared?.labels ?? {}, // sites/declared-labels-only
+    ...showPendingLabels(path, context),
     isDeclared: declared !== undefined,
     createdAtMs: declared?.createdAtMs ?? joinedAtMs,
     updatedAtMs: declared?.updatedAtMs ?? joinedAtMs,

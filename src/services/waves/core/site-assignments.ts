@@ -28,6 +28,7 @@ import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion, isFallback, withMaximumOf } from '../../rollouts/core/versions.ts';
+import { isWithheld } from '../../scheduling/core/confidential.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
@@ -264,6 +265,7 @@ function moveTo(update: AssignmentUpdate, generation: number | null): boolean {
   }
   const spec = withCurrentValues(state, service, generation, cluster);
   if (!spec || problemAtChild(spec, cluster) !== null) return false;
+  if (isWithheld(state, spec, service, cluster)) return false;
   service.specs.set(generation, spec);
   applyDecision(state, { do: 'adopt', instance: id, generation }, author, changes);
   return true;

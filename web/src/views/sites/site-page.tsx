@@ -155,7 +155,12 @@ function factsOf(site: SiteView, pins: SiteView['pins'] = []) {
       )),
     Position: position && `${position.latitude}, ${position.longitude}`,
     ...linkFacts(children.value.find(({ name }) => name === site.name) ?? site.spec),
-    Labels: Object.keys(site.labels).length > 0 ? <SiteLabels site={site} /> : 'none',
+    Labels:
+      site.pendingLabels || Object.keys(site.labels).length > 0 ? (
+        <SiteLabels site={site} />
+      ) : (
+        'none'
+      ),
     Age: <Age sinceMs={site.createdAtMs} />,
   };
 }

@@ -29,6 +29,11 @@ export function SiteLabels({ site }: { readonly site: SiteView }) {
           {label}
         </a>
       ))}
+      {site.pendingLabels?.map((label) => (
+        <span key={label} class="chip">
+          {label} (pending)
+        </span>
+      ))}
     </span>
   );
 }

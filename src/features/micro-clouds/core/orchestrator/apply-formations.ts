@@ -6,6 +6,8 @@
  *  - formation/operations-finish: Every operation ends as CREATED or FAILED. A failed one reserves
  *    no node.
  */
+import { confirmLabels } from '../../../../core/orchestrator/children/confirmed-labels.ts';
+import { labelsOfMembers } from './member-labels.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import { keyIdOf } from '../../../../core/model/messages/membership.ts';
 import {
@@ -385,6 +387,8 @@ export function notifyMembers(
   const { former = [], formation } = state.part(Formations).clusters.get(cluster) ?? {};
   for (const name of [cluster, ...former, ...(formation?.members ?? []).map(({ node }) => node)])
     if (state.children.has(name)) changes.reassignedChildren.add(name);
+  const child = state.children.get(cluster);
+  if (child) confirmLabels(child, labelsOfMembers(state, cluster), changes);
 }
 
 function describeChange(

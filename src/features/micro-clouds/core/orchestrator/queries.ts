@@ -1,4 +1,5 @@
 /** What the kernel's rules need to know about formed clusters. */
+import { labelsOfMembers } from './member-labels.ts';
 import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
 import { countNodes } from '../node-quota.ts';
@@ -7,6 +8,7 @@ import { closedChildren } from './kept-data.ts';
 
 export const formationQueries: StateQueries = {
   useIn: (state, namespace) => ({ ...NO_USE, nodes: countNodes(state, namespace) }),
+  labelsGivenTo: labelsOfMembers,
   createsCluster: (state, name) => state.part(Formations).clusters.has(name),
   dedicatedTo: (state, child) => state.part(Formations).clusters.get(child)?.formation.dedicatedTo,
   closedChildren,

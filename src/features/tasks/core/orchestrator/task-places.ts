@@ -8,9 +8,15 @@ import {
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
+import { describePending, keyOfClaim } from '../../../../core/model/label-claims.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
+import { UNCLEAR } from '../../../../core/model/messages/summary.ts';
 import { matches } from '../../../../core/model/selector.ts';
+import {
+  confirmedLabelsOf,
+  pendingLabelsOf,
+} from '../../../../core/orchestrator/children/confirmed-labels.ts';
 import { dedicationOf } from '../../../../core/orchestrator/children/dedication.ts';
 import { isSilent, lostAfterMs } from '../../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
@@ -62,6 +68,7 @@ export function taskChildren(
       ahead: aheadOf(name),
       cluster: kind === 'cluster' ? name : state.name,
       dedication: dedicationOf(state, name),
+      confirmedLabels: confirmedLabelsOf(member, link),
       hasVolume: (volume) => hasVolumeAt(state, name, volume),
       isCordoned: member.cordoned || member.draining,
       isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
@@ -111,6 +118,14 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
     return explainQuotaWait(quotaLookup(context.state), one, demand.charge);
   const barred = children.find((child) => isCandidate({ ...child, dedication: undefined }, demand));
   if (barred) return `${barred.name} is dedicated to namespace ${barred.dedication?.namespace}`;
+  const claimant = children.find((one) => isCandidate(one, { ...demand, isConfidential: false }));
+  const member = claimant && context.state.children.get(claimant.name);
+  if (member) {
+    const keys = new Set(demand.select.map(({ key }) => key));
+    const all = pendingLabelsOf(member, context.observations.children.get(claimant.name));
+    const pending = all.filter((claim) => claim === UNCLEAR || keys.has(keyOfClaim(claim)));
+    return `${claimant.name} ${describePending(pending.slice(0, 3), claimant)}`;
+  }
   const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
   const hasBuiltin = children.some((child) =>
     isCandidate(child, { ...demand, enginePurpose: undefined }),

@@ -24,6 +24,7 @@ import {
   missingContents,
   withContents,
 } from '../../../../services/reconcile/core/contents.ts';
+import { isConfidential } from '../../../../services/scheduling/core/confidential.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
@@ -218,7 +219,9 @@ function withCurrentContents(state: OrchestratorState, run: NewRun): Refusable<N
   if (missing.length > 0) return refuse('conflict', explainMissing(`run ${run.id}`, missing));
   const oversized = explainOversized(state, program, { namespace, user: `run ${run.id}` });
   if (oversized) return refuse('conflict', oversized);
-  const complete = withContents(state, program, namespace);
+  const filled = withContents(state, program, namespace);
+  const isMarked = run.work.rules.select !== undefined && isConfidential(state, filled, program);
+  const complete = isMarked ? { ...filled, isConfidential: true as const } : filled;
   const { inputs } = run.work.rules;
   if (complete === program && inputs.length === 0) return ok(run);
   const blobs = [...(complete.blobs ?? [])];

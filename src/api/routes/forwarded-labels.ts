@@ -1,0 +1,27 @@
+/**
+ * Labels that an administrator sets or confirms below a cluster are confirmed for that cluster at
+ * each orchestrator that forwards the request. They come from the request, never from the response.
+ */
+import type { FastifyRequest } from 'fastify';
+import type * as z from 'zod/mini';
+import { claimsOfChanges } from '../../core/model/label-claims.ts';
+import { submit } from '../context.ts';
+import type { labelNodeBodySchema } from '../schemas.ts';
+
+/** Whether a path in a cluster's API changes the labels of a child, at any depth. */
+export function isLabelPath(path: string): boolean {
+  const [kind, , action] = path.split('/').slice(-3);
+  return (kind === 'nodes' || kind === 'clusters') && action === 'labels';
+}
+
+/** Called once the cluster has accepted the request. A permission inside it confirms nothing here. */
+export async function confirmForwarded(
+  request: FastifyRequest,
+  cluster: string,
+  { confirm = [], labels }: z.output<typeof labelNodeBodySchema>,
+): Promise<boolean> {
+  if (!request.backend.may('nodes.write')) return false;
+  const claims = [...confirm, ...claimsOfChanges(labels)];
+  const own = { type: 'labelNode', node: cluster, labels: {}, confirm: claims } as const;
+  return (await submit(request, own)).effect !== 'unchanged';
+}
