@@ -3,6 +3,7 @@
  * a host folder or an image's `VOLUME`s at one child, and outlives its service, its node and its
  * name.
  */
+import { takeInTurns } from '../../core/base/collections/in-turns.ts';
 import { splitLevel } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ServiceStop } from '../../core/model/messages/messages.ts';
@@ -201,11 +202,13 @@ export class DataTable {
   /** What a cluster reports to its parent. Returns the same array until a record changes. */
   get forParent(): readonly VolumeReport[] | undefined {
     if (this.#forParent !== null) return this.#forParent;
-    const reports = this.reported().flatMap(reportForParent);
+    const all = this.reported().flatMap((record) =>
+      reportForParent(record).map((report) => ({ child: record.child, report })),
+    );
     // Missing data comes first, so that the operator still sees it if the list is truncated.
-    reports.sort((a, b) => Number(b.state === 'missing') - Number(a.state === 'missing'));
-    this.#forParent =
-      reports.length > 0 ? limitFolders(reports.slice(0, limits.reportedVolumes)) : undefined;
+    all.sort((a, b) => Number(b.report.state === 'missing') - Number(a.report.state === 'missing'));
+    const kept = takeInTurns(all, ({ child }) => child).slice(0, limits.reportedVolumes);
+    this.#forParent = kept.length > 0 ? limitFolders(kept.map(({ report }) => report)) : undefined;
     return this.#forParent;
   }
 

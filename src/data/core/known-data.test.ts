@@ -1,6 +1,8 @@
 /** The ids of volumes in the log (volumes/no-silent-replacement). */
+
 import { describe, expect, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { encodeCommand } from '../../core/orchestrator/state/commands.ts';
@@ -364,6 +366,15 @@ describe('containers without a declared volume', () => {
     report(site, 'n1', { ...folders, name: 'db.1/host-folders', isDisposable: true });
     report(site, 'n1');
     expect(site.core.state.volumes.forParent).toBeUndefined();
+  });
+
+  test("one child's volumes cannot displace those of another in the report to the parent", () => {
+    const site = twoNodes();
+    const many = Array.from({ length: limits.reportedVolumes }, (_, at) => `a${at}.1/host-folders`);
+    report(site, 'n1', ...many.map((name) => ({ ...folders, name })));
+    report(site, 'n2', { ...folders, name: 'db.1/host-folders' });
+    expect(site.core.state.volumes.forParent).toHaveLength(limits.reportedVolumes);
+    expect(site.core.state.volumes.forParent).toContainEqual(folders);
   });
 
   test('the paths in a report are limited, and the volumes beyond the limit still count', () => {

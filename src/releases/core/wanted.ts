@@ -9,7 +9,6 @@
  *    rolled back there, merely because the parent returns to it after a later release has failed.
  */
 
-import { isWithheldFromAny } from '../../services/scheduling/core/confidential.ts';
 import { must } from '../../core/base/assert.ts';
 import type { SentAssignment } from '../../core/model/messages/messages.ts';
 import { isUndone } from '../../core/model/rollouts/orders.ts';
@@ -50,6 +49,7 @@ import {
   versionOf,
   withMaximumOf,
 } from '../../services/rollouts/core/versions.ts';
+import { isWithheldFromAny } from '../../services/scheduling/core/confidential.ts';
 import type { HistoryEntry } from './history.ts';
 import { findHistory, subjectOf } from './history.ts';
 import type { SiteRecord } from './site-record.ts';

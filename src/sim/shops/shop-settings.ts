@@ -5,6 +5,7 @@
  *  - shops/own-secrets-only: A till starts with the secret and the value of its own shop, and no
  *    box stores another shop's secret or value.
  */
+
 import { sealSecret } from '../../core/kinds/secret/seal.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
@@ -12,6 +13,7 @@ import { sha256 } from '../../drivers/sha256.ts';
 import { siteKind } from '../../services/sites/core/kind.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { ShopProgram } from './shop-host.ts';
+import { SHOP_LABELS } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';
 
@@ -25,10 +27,10 @@ export function keyRequest({ name: site }: Site, edition: string): ClientRequest
   return { type: 'applyResource', kind: 'Secret', name, labels: {}, spec };
 }
 
-/** Also declares the Site. */
+/** Also declares the Site, which confirms the label for boxes that join after the first. */
 export function valueRequest({ name }: Site, edition: string): ClientRequest {
   const values = { VAT: `vat@${name}@${edition}` };
-  return siteKind.applyRequest({ name, labels: {}, spec: { values } });
+  return siteKind.applyRequest({ name, labels: SHOP_LABELS, spec: { values } });
 }
 
 export function checkSettings(world: ShopWorld, { assignment, box, settings }: ShopProgram): void {

@@ -175,6 +175,9 @@ export class ShopChain {
     for (const worker of BOXES[site].slice(1)) {
       const token = await this.tendril('--site', site, 'token', 'create', '--role', 'worker');
       await start(worker, token, '--join', urlOf(this.machine(site).firstAddress));
+      // The label of a box that joins later is pending at the root, unless it is set from there.
+      if (listSuitableBoxes(site, 'mqtt').includes(worker))
+        await this.tendril('node', 'label', `${site}/${worker}`, `${BROKER_LABEL}=yes`);
     }
   }
 

@@ -61,22 +61,26 @@ const viewOfWeb = (root: TestOrchestrator) =>
 const sentTo = (root: TestOrchestrator) => JSON.stringify(root.saidToChildren);
 
 describe.each(Object.entries(CONFIDENTIAL))('a service with a %s', (_, fields) => {
-  test.each(['per-node', 'per-site', 1])('with replicas %s waits for a confirmation', (replicas) => {
-    const root = withBank();
-    root.node('n1');
-    root.request(web({ ...AT_HQ, ...fields, replicas }));
-    root.request(web({ ...AT_HQ, replicas }, 'plain'));
-    claim(root, 'n1', HQ);
-    expect(root.on('n1')).toEqual([expect.stringContaining('plain')]);
-    expect(pending(root, 'n1')).toEqual(['zone=hq']);
-    const reason = 'has the pending label zone=hq; confirm it with tendril node label n1 --confirm';
-    expect(viewOfWeb(root).awaits).toBe(`n1 ${reason}`);
-    if (replicas === 1) expect(root.view('web-1').refusals).toMatchObject([{ detail: reason }]);
-    else expect(viewOfWeb(root).reason).toBe(`n1 ${reason}`);
-    confirm(root, 'n1');
-    expect(root.on('n1')).toHaveLength(2);
-    expect([pending(root, 'n1'), viewOfWeb(root).awaits]).toEqual([undefined, undefined]);
-  });
+  test.each(['per-node', 'per-site', 1])(
+    'with replicas %s waits for a confirmation',
+    (replicas) => {
+      const root = withBank();
+      root.node('n1');
+      root.request(web({ ...AT_HQ, ...fields, replicas }));
+      root.request(web({ ...AT_HQ, replicas }, 'plain'));
+      claim(root, 'n1', HQ);
+      expect(root.on('n1')).toEqual([expect.stringContaining('plain')]);
+      expect(pending(root, 'n1')).toEqual(['zone=hq']);
+      const reason =
+        'has the pending label zone=hq; confirm it with tendril node label n1 --confirm';
+      expect(viewOfWeb(root).awaits).toBe(`n1 ${reason}`);
+      if (replicas === 1) expect(root.view('web-1').refusals).toMatchObject([{ detail: reason }]);
+      else expect(viewOfWeb(root).reason).toBe(`n1 ${reason}`);
+      confirm(root, 'n1');
+      expect(root.on('n1')).toHaveLength(2);
+      expect([pending(root, 'n1'), viewOfWeb(root).awaits]).toEqual([undefined, undefined]);
+    },
+  );
 
   test('needs a confirmation at each level above a site in a region', () => {
     const tree = new TestTree();
@@ -87,7 +91,11 @@ describe.each(Object.entries(CONFIDENTIAL))('a service with a %s', (_, fields) =
     tree.pass(8_000);
     root.request(web({ ...AT_HQ, ...fields }));
     claim(ulm, 'box', { tier: 'gold', ...HQ });
-    const levels = [[root, 'south'], [south, 'ulm'], [ulm, 'box']] as const;
+    const levels = [
+      [root, 'south'],
+      [south, 'ulm'],
+      [ulm, 'box'],
+    ] as const;
     for (const [parent, child] of levels) {
       tree.pass(3_000);
       expect([pending(parent, child), parent.on(child)]).toEqual([['zone=hq'], []]);
@@ -141,7 +149,10 @@ test.each([
   claim(root, 'n1', labels);
   apply(root, 'Secret', 'file', { data: { KEY: 'key-of-hq' }, nodes: { select } });
   const program = { runtime: 'process', command: ['pay'], select };
-  for (const [name, fields] of [['one', CONFIDENTIAL.secret], ['two', CONFIDENTIAL.config]] as const) {
+  for (const [name, fields] of [
+    ['one', CONFIDENTIAL.secret],
+    ['two', CONFIDENTIAL.config],
+  ] as const) {
     apply(root, 'Task', name, { ...program, ...fields });
     const runs = [{ id: `${name}-1`, name }];
     expect(root.request({ type: 'submitRuns', works: [], runs })).toMatchObject({ ok: true });

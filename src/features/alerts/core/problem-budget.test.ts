@@ -45,9 +45,11 @@ test('alerts/bounded-per-child: false alerts silence no other site, and end when
   const root = new Root();
   root.say('south', ['x'], alertsOf('NodeWarning', numbered('n', 50)));
   root.wait(20_000);
-  expect(root.problems.size).toBe(20);
+  expect(root.problems.size).toBe(14);
   root.say('ulm', [''], alertsOf('NodeFault', ['box']));
+  root.say('south', ['graz'], alertsOf('NodeFault', ['box']));
   root.wait(20_000);
+  expect(root.problems.has('NodeFault:south/graz/box:below')).toBe(true);
   expect(root.problems.has('NodeFault:ulm/box:below')).toBe(true);
   root.request({ type: 'revokeSite', child: 'south' });
   root.pass(20_000, 'ulm');

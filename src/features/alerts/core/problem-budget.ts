@@ -1,11 +1,13 @@
 /**
  * Shares the replicated table of problems among the children, any of which could invent alerts and
  * sites. A child may add something only while it holds less than what is still free, so one child
- * gets at most about half, and many small ones can use nearly everything (ADR 0134).
+ * gets at most about half, and many small ones can use nearly everything (ADR 0134). The sites of a
+ * region divide its share in the same way.
  *
  *  - alerts/bounded-per-child: What one child reports leaves capacity for the alerts of the others,
  *    and the sources of all problems stay within `alertLimits.problemSourceBytes`.
  */
+import { takeInTurns } from '../../../core/base/collections/in-turns.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { alertLimits } from './limits.ts';
 import { BELOW, OWN_SOURCE, type Problem, type ProblemSubject } from './problems.ts';
@@ -21,6 +23,8 @@ interface ChildUse {
 /** Lasts for one check. What a step frees becomes available once that step is in the log. */
 export class ProblemBudget {
   readonly #byChild = new Map<string, ChildUse>();
+  /** The problems that each site below a region has added to the region's share. */
+  readonly #bySite = new Map<string, number>();
   #freeProblems: number;
   /** For the problems that only children report. */
   #freeReported = alertLimits.problems / 2;
@@ -69,13 +73,16 @@ export class ProblemBudget {
     if (named.has(child)) return bytes < freeBytes;
     // A region that has used up its share still raises alerts, which then name only one site. The
     // larger share keeps its node alerts from silencing the alerts for its assigned services.
-    return freeBytes >= 0 && problems < this.#freeReported * (level === BELOW ? 1 : 2);
+    const left = this.#freeReported * (level === BELOW ? 1 : 2) - problems;
+    return freeBytes >= 0 && (this.#bySite.get(siteBelowOf(source)) ?? 0) < left;
   }
 
   #charge(source: string, named: Set<string>): void {
     const child = childOf(source);
     const use = this.#useOf(child);
+    const site = siteBelowOf(source);
     if (!named.has(child)) use.problems += 1;
+    if (!named.has(child) && site) this.#bySite.set(site, (this.#bySite.get(site) ?? 0) + 1);
     named.add(child);
     use.bytes += source.length + SOURCE_OVERHEAD_BYTES;
     this.#freeBytes -= source.length + SOURCE_OVERHEAD_BYTES;
@@ -92,18 +99,16 @@ export function childOf(source: string): string {
   return splitSitePath(source)[0];
 }
 
+/** The child of a region that the source is in, which the region has authenticated, or empty. */
+export function siteBelowOf(source: string): string {
+  return source.includes('/') ? source.split('/', 2).join('/') : '';
+}
+
 /**
  * Orders the sources so that each child has one before any has a second. The own source comes
  * first, because the parent only learns of the problems that have it.
  */
 function inTurns(sources: readonly string[]): string[] {
-  const counts = new Map<string, number>();
-  const turns: string[][] = [[]];
-  for (const source of sources) {
-    const child = childOf(source);
-    const turn = source === OWN_SOURCE ? 0 : (counts.get(child) ?? 0) + 1;
-    counts.set(child, turn);
-    if (!turns[turn]?.push(source)) turns[turn] = [source];
-  }
-  return turns.flat();
+  const reported = sources.filter((source) => source !== OWN_SOURCE);
+  return [...sources.filter((source) => source === OWN_SOURCE), ...takeInTurns(reported, childOf)];
 }

@@ -16,7 +16,7 @@ import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { type AlertStep, AlertTable } from './alerts.ts';
 import { isDownAt } from './causes.ts';
 import { alertLimits } from './limits.ts';
-import { childOf, ProblemBudget } from './problem-budget.ts';
+import { childOf, ProblemBudget, siteBelowOf } from './problem-budget.ts';
 import {
   BELOW,
   idOf,
@@ -113,9 +113,9 @@ export class ProblemTracker {
     for (const symptom of this.finder.find(this.#views())) {
       const { level, source } = symptom;
       if (level === BELOW && !this.#tracked.get(idOf(symptom))?.bySource.has(source)) {
-        const count = counts.get(childOf(source)) ?? 0;
+        const count = sharesOf(source).reduce((sum, one) => sum + (counts.get(one) ?? 0), 0);
         if (count >= alertLimits.childSightings) continue;
-        counts.set(childOf(source), count + 1);
+        countSighting(counts, source);
       }
       const sighting = this.#sightingOf(symptom, symptom.source);
       if (symptom.delayMs < sighting.delayMs) {
@@ -136,7 +136,7 @@ export class ProblemTracker {
     const counts = new Map<string, number>();
     for (const { bySource, subject } of this.#tracked.values())
       for (const source of subject.level === BELOW ? bySource.keys() : [])
-        counts.set(childOf(source), (counts.get(childOf(source)) ?? 0) + 1);
+        countSighting(counts, source);
     return counts;
   }
 
@@ -222,6 +222,15 @@ export class ProblemTracker {
     if (type === 'TaskFailed' || type === 'Declared') return true; // these rest on the log alone
     return healthyMs >= RECOVERY_MS && !(isFiring && this.#observedMs < WARM_UP_MS);
   }
+}
+
+/** A site below a region counts twice, so it can use only half of what the region may. */
+function sharesOf(source: string): string[] {
+  return [childOf(source), siteBelowOf(source)].filter(Boolean);
+}
+
+function countSighting(counts: Map<string, number>, source: string): void {
+  for (const share of sharesOf(source)) counts.set(share, (counts.get(share) ?? 0) + 1);
 }
 
 /** A cluster reports only the text of its alert. */

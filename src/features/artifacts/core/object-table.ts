@@ -12,12 +12,15 @@ import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 interface StoredObjects {
   readonly lastVersion: number;
   readonly objects: readonly ObjectView[];
+  readonly writers?: readonly (readonly [key: string, site: string])[];
 }
 
 export class ObjectTable implements StatePart {
   readonly #objects = new Map<string, ObjectView>();
   /** The total size of the objects in each namespace. */
   readonly #bytes = new Map<string, number>();
+  /** For the outputs of tasks: the path of the site that has produced the object. */
+  readonly #writers = new Map<string, string>();
   #lastVersion = 0;
 
   get size(): number {
@@ -64,6 +67,14 @@ export class ObjectTable implements StatePart {
     this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
   }
 
+  writerOf(key: string): string | undefined {
+    return this.#writers.get(key);
+  }
+
+  noteWriter(key: string, site: string): void {
+    this.#writers.set(key, site);
+  }
+
   skipNumbers(count: number): void {
     this.#lastVersion += count;
   }
@@ -71,6 +82,7 @@ export class ObjectTable implements StatePart {
   delete(key: string): void {
     this.#count(key, 0);
     this.#objects.delete(key);
+    this.#writers.delete(key);
   }
 
   /**
@@ -85,12 +97,15 @@ export class ObjectTable implements StatePart {
   }
 
   toJSON(): StoredObjects {
-    return { lastVersion: this.#lastVersion, objects: [...this.#objects.values()] };
+    const writers = this.#writers.size > 0 && { writers: [...this.#writers] };
+    return { lastVersion: this.#lastVersion, objects: [...this.#objects.values()], ...writers };
   }
 
   restore(stored: StoredObjects = new ObjectTable().toJSON()): void {
     this.#objects.clear();
     this.#bytes.clear();
+    this.#writers.clear();
+    for (const [key, site] of stored.writers ?? []) this.#writers.set(key, site);
     this.#lastVersion = stored.lastVersion;
     for (const object of stored.objects) {
       this.#count(object.key, object.bytes);

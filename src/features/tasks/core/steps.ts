@@ -27,7 +27,13 @@ import { explainQuotaWait, type QuotaLookup } from './task-quotas.ts';
 export type TaskStep =
   /** Leases parts to a child. `attempts` lists the ids of the new attempts. */
   | { readonly do: 'lease'; readonly child: string; readonly attempts: readonly string[] }
-  | { readonly do: 'record'; readonly child: string; readonly reports: readonly TaskReport[] }
+  | {
+      readonly do: 'record';
+      readonly child: string;
+      readonly reports: readonly TaskReport[];
+      /** See outputs/own-site-only. Entries of earlier versions lack it. */
+      readonly checksWriters?: true;
+    }
   /** Starts a run that has one part per place. The run fails if there are no places. */
   | ({ readonly do: 'place'; readonly run: string } & RunPlaces)
   /** Requeues the parts of these failed `attempts`, because their back-off has expired. */
@@ -91,9 +97,11 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
           queue.lease(one, step.child, changes);
       }
       return;
-    case 'record':
-      for (const report of step.reports) recordReport(context, step.child, report);
+    case 'record': {
+      const own = { ...context, store: { ...context.store, checksWriters: step.checksWriters } };
+      for (const report of step.reports) recordReport(own, step.child, report);
       return;
+    }
     case 'resume':
       for (const id of step.attempts) {
         const one = queue.find(id);

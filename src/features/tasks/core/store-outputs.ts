@@ -1,6 +1,9 @@
 /**
  * Stores the output files of tasks as objects at the orchestrator that received the request (ADR
  * 0030).
+ *
+ *  - outputs/own-site-only: A site chooses the names in its results, so an output with such a name
+ *    in its key never replaces the output of another site.
  */
 
 import { isName } from '../../../core/base/ids.ts';
@@ -13,7 +16,7 @@ import {
   objectKeySchema,
   usesSiteName,
 } from '../../../core/model/object.ts';
-import { regionOfSite } from '../../../core/model/sites/site-path.ts';
+import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { declaredSite, declaredSites } from '../../../services/sites/core/declared-sites.ts';
@@ -30,6 +33,7 @@ export function filesOf({ outputs = [], places = [] }: TaskReport): FileBlob[] {
 export interface OutputsStore {
   readonly objects: ObjectTable;
   readonly state: OrchestratorState;
+  readonly checksWriters?: true | undefined;
 }
 
 /**
@@ -45,6 +49,19 @@ function isImpersonating(state: OrchestratorState, node: string): boolean {
     state.children.get(name)?.record.kind === 'cluster' ||
     declaredSites(state).some((one) => `/${one.name}`.endsWith(`/${name}`))
   );
+}
+
+/** Whether an administrator has given the site its name. Empty stands for the own nodes. */
+function isNamedHere(state: OrchestratorState, site: string): boolean {
+  return !site.includes('/') || declaredSite(state, site) !== undefined;
+}
+
+/** Whether `site` may replace the output of `writer` (outputs/own-site-only). */
+function mayReplace(state: OrchestratorState, template: string, site: string, writer = site) {
+  const hasLeft = writer !== '' && !state.children.has(splitSitePath(writer)[0]);
+  if (writer === site || hasLeft) return true;
+  // An invented site must not be able to reserve the name of a known one.
+  return usesSiteName(template) && isNamedHere(state, site) && !isNamedHere(state, writer);
 }
 
 /** Expands the key of an output for the node at `path`, or explains why the key is refused. */
@@ -72,21 +89,36 @@ function resolveKey(
  * why they cannot be stored.
  */
 export function storeOutputs(
-  { objects, state }: OutputsStore,
+  { checksWriters, objects, state }: OutputsStore,
   { outputs: declared }: TaskRules,
   child: string,
   report: TaskReport,
   { atMs, quotas }: { readonly atMs: number; readonly quotas: QuotaLookup },
 ): string | null {
   const values = new Map<string, ObjectValue>();
+  const writers = new Map<string, string>();
   let refusal: string | null = null;
   for (const { node, outputs = [] } of report.places ?? [report]) {
     const path = node === undefined ? child : `${child}/${node}`;
+    const isCluster = state.children.get(path)?.record.kind === 'cluster';
+    const site = isCluster ? path : regionOfSite(path);
     for (const [index, file] of outputs.entries()) {
-      const key = resolveKey(state, declared[index]?.object ?? '', path);
+      const template = declared[index]?.object ?? '';
+      const key = resolveKey(state, template, path);
       // One site of a region must not keep the files of the others from being stored.
-      if (key.ok) values.set(key.value, { key: key.value, ...file });
-      else refusal ??= key.error;
+      if (!key.ok) {
+        refusal ??= key.error;
+        continue;
+      }
+      if (checksWriters && key.value !== template) {
+        const writer = writers.get(key.value) ?? objects.writerOf(key.value);
+        if (!mayReplace(state, template, site, writer)) {
+          refusal ??= `${path} would replace ${key.value}, the output of ${writer || state.name}; make the key unique with \${site.name}, or delete the object`;
+          continue;
+        }
+        writers.set(key.value, site);
+      }
+      values.set(key.value, { key: key.value, ...file });
     }
   }
   const added = [...values.keys()].filter((key) => objects.get(key) === undefined).length;
@@ -100,5 +132,6 @@ export function storeOutputs(
   }
   for (const value of values.values())
     if (objects.get(value.key)?.sha256 !== value.sha256) objects.set(value, atMs);
+  for (const [key, site] of writers) objects.noteWriter(key, site);
   return refusal;
 }

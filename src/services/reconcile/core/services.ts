@@ -123,7 +123,8 @@ export function changeService(
   const change = changeOf(present, spec);
   // The change may be the remedy, so users whose move has failed get another attempt.
   if (change !== 'none') service.failedMoves = undefined;
-  const isBarred = change === 'settings' && isWithheldFromAny(state, spec, { declared, key: service.key });
+  const isBarred =
+    change === 'settings' && isWithheldFromAny(state, spec, { declared, key: service.key });
   if (change === 'instances' || isBarred) {
     const isSameRelease = declaredSpec === service.declared;
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease, atMs }, changes);

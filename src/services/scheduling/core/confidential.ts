@@ -63,7 +63,9 @@ export function isWithheldFromAny(
   spec: ServiceSpec,
   service: Pick<ServiceRecord, 'declared' | 'key'>,
 ): boolean {
-  return state.instancesOf(service.key).some(({ child }) => isWithheld(state, spec, service, child));
+  return state
+    .instancesOf(service.key)
+    .some(({ child }) => isWithheld(state, spec, service, child));
 }
 
 /** Names a child from which only a pending label keeps the service. Empty if there is none. */

@@ -6,8 +6,7 @@
  *  - formation/operations-finish: Every operation ends as CREATED or FAILED. A failed one reserves
  *    no node.
  */
-import { confirmLabels } from '../../../../core/orchestrator/children/confirmed-labels.ts';
-import { labelsOfMembers } from './member-labels.ts';
+
 import { isEqual } from '../../../../core/base/equal.ts';
 import { keyIdOf } from '../../../../core/model/messages/membership.ts';
 import {
@@ -20,6 +19,7 @@ import {
   removeChild,
   removeFormerKey,
 } from '../../../../core/orchestrator/children/child-requests.ts';
+import { confirmLabels } from '../../../../core/orchestrator/children/confirmed-labels.ts';
 import { noteAdmission } from '../../../../core/orchestrator/children/dedication.ts';
 import {
   removeReplica,
@@ -31,6 +31,7 @@ import type { PlannedCluster } from '../plan-topology.ts';
 import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
 import type { FormationStep, FormationStepOf } from './formation-steps.ts';
 import { Formations } from './formations.ts';
+import { labelsOfMembers } from './member-labels.ts';
 import { assignClusters } from './moved-clusters.ts';
 import { takeToken } from './operation-queues.ts';
 import { beginOperation, type ChangeContext, endOperation, note } from './topology-operations.ts';

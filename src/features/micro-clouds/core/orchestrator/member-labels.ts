@@ -1,7 +1,7 @@
 /** The members of a formed cluster join it one by one, and their labels need no confirmation. */
 import { claimsOf, keyOfClaim, type LabelClaims } from '../../../../core/model/label-claims.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
-import { Formations } from './formation-records.ts';
+import { Formations } from './formations.ts';
 
 /** A member has the confirmed labels of its node, and those that the topology gives it. */
 export function labelsOfMembers(state: OrchestratorState, cluster: string): LabelClaims {

@@ -1,10 +1,11 @@
 /** What the kernel's rules need to know about formed clusters. */
-import { labelsOfMembers } from './member-labels.ts';
+
 import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
 import { countNodes } from '../node-quota.ts';
 import { Formations } from './formations.ts';
 import { closedChildren } from './kept-data.ts';
+import { labelsOfMembers } from './member-labels.ts';
 
 export const formationQueries: StateQueries = {
   useIn: (state, namespace) => ({ ...NO_USE, nodes: countNodes(state, namespace) }),

@@ -172,7 +172,12 @@ export class TaskController implements FeatureController {
       byChild.set(child, reports);
       reports.push(report);
     }
-    return [...byChild].map(([child, reports]) => ({ do: 'record', child, reports }));
+    return [...byChild].map(([child, reports]) => ({
+      do: 'record',
+      child,
+      reports,
+      checksWriters: true,
+    }));
   }
 
   /** Stops expecting late results from children that were removed. */
