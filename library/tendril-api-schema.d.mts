@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
+// 053705c96c9e257f8bdf64d64df862801e3a6f40583fb35045cdcb125c4d1e44
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -531,7 +531,7 @@ export interface paths {
     post: operations["drainNode"];
   };
   "/v1/nodes/{name}/labels": {
-    /** Changes the labels of a running node */
+    /** Changes or confirms the labels of a running node */
     post: operations["labelNode"];
   };
   "/v1/nodes/{name}/report-interval": {
@@ -557,7 +557,7 @@ export interface paths {
     post: operations["drainCluster"];
   };
   "/v1/clusters/{name}/labels": {
-    /** Changes the labels of a running cluster */
+    /** Changes or confirms the labels of a running cluster */
     post: operations["labelCluster"];
   };
   "/v1/clusters/{name}/report-interval": {
@@ -4265,6 +4265,7 @@ export interface components {
           hasUnknown?: true;
         };
       } | null;
+      pendingLabels?: string[];
       use?: {
         cpu: number;
         memory: number;
@@ -4791,11 +4792,12 @@ export interface components {
       downloadRate?: number;
       monthlyBudget?: number;
     };
-    Shared_40526d0b: {
+    Shared_8ca82cf1: {
       name: string;
       labels: {
         [key: string]: string;
       };
+      pendingLabels?: string[];
       isDeclared: boolean;
       createdAtMs: number;
       updatedAtMs: number;
@@ -7561,7 +7563,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_12e46eab: {
+    Shared_a6004dba: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7822,6 +7824,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -7842,7 +7845,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_5088be56: {
+    Shared_d84d627c: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -8104,6 +8107,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8124,7 +8128,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_9ba86df8: {
+    Shared_e348eab8: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8482,6 +8486,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8502,7 +8507,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_60bfa463: {
+    Shared_4260f2d0: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8766,6 +8771,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8786,7 +8792,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_80efc59d: {
+    Shared_d628425f: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -9048,6 +9054,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -10569,7 +10576,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_40526d0b"][];
+            items: components["schemas"]["Shared_8ca82cf1"][];
             next?: string;
           };
         };
@@ -10592,7 +10599,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_40526d0b"];
+          "application/json": components["schemas"]["Shared_8ca82cf1"];
         };
       };
       default: {
@@ -13414,6 +13421,7 @@ export interface operations {
           labels: {
             [key: string]: string | null;
           };
+          confirm?: string[];
         };
       };
     };
@@ -13606,6 +13614,7 @@ export interface operations {
           labels: {
             [key: string]: string | null;
           };
+          confirm?: string[];
         };
       };
     };
@@ -17299,7 +17308,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"] | {
+                spec: components["schemas"]["Shared_a6004dba"] | components["schemas"]["Shared_d84d627c"] | components["schemas"]["Shared_e348eab8"] | components["schemas"]["Shared_4260f2d0"] | components["schemas"]["Shared_d628425f"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17562,6 +17571,7 @@ export interface operations {
                     }[];
                     texts: string[];
                   };
+                  isConfidential?: true;
                   siteTable?: components["schemas"]["Shared_0b6a6e0e"];
                   sitePatches?: {
                     patch: string;
@@ -17901,7 +17911,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"];
+                  program: components["schemas"]["Shared_a6004dba"] | components["schemas"]["Shared_d84d627c"] | components["schemas"]["Shared_e348eab8"] | components["schemas"]["Shared_4260f2d0"] | components["schemas"]["Shared_d628425f"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");

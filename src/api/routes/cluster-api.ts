@@ -3,6 +3,7 @@
 import type { Readable } from 'node:stream';
 import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
+import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   completeUpgrade,
@@ -99,7 +100,8 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           completeUpgrade(reply.hijack().request.raw, answer);
           return;
         }
-        const labels = labelling && labelNodeBodySchema.safeParse(parseJson(labelling)).data;
+        const labels =
+          labelling && tolerant(labelNodeBodySchema).safeParse(parseJson(labelling)).data;
         if (labels && answer.statusCode === 200)
           await confirmForwarded(request, name, labels).catch((error: unknown) => {
             answer.destroy();

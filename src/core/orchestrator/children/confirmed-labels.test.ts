@@ -217,7 +217,7 @@ test('changing labels write nothing, and confirmations have a limit', () => {
   const root = withBank();
   root.cluster('ulm', ['box']);
   root.request(web({ ...AT_HQ, ...CONFIDENTIAL.secret }));
-  claim(root, 'ulm', HQ);
+  root.pass(5_000, 'ulm');
   const before = root.entries.length;
   for (let at = 0; at < 20; at++) claim(root, 'ulm', { ...HQ, [`k${at}`]: 'v' });
   expect(root.entries.slice(before)).toEqual([]);

@@ -82,7 +82,7 @@ test('only a limited number of the alerts that one child invents is tracked', ()
   root.say('south', [''], alertsOf('ServiceDown', ['till'], 1));
   root.say('ulm', [''], alertsOf('NodeFault', ['box']));
   root.wait(20_000);
-  expect(root.problems.size).toBe(5 + 2);
+  expect(root.problems.size).toBe(3 + 2); // a site below a region gets about half
   root.say('south', ['x'], alertsOf('NodeFault', ['real']));
   root.wait(60_000);
   expect(root.problems.has('NodeFault:south/x/real:below')).toBe(true);
