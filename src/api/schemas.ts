@@ -16,7 +16,6 @@ import { addressBytes } from '../core/base/networks.ts';
 import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
-import { labelClaimsSchema } from '../core/model/label-claims.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
 import { connectionViewSchema } from '../core/model/messages/connections.ts';
 import {
@@ -30,6 +29,7 @@ import {
   replicaJoinResponseSchema,
   sealedSchema,
 } from '../core/model/messages/join.ts';
+import { labelClaimsSchema } from '../core/model/messages/label-claims.ts';
 import { nodeUsageViewSchema } from '../core/model/messages/node-use.ts';
 import { fullNameSchema } from '../core/model/names.ts';
 import { durationSchema } from '../core/model/spec/fields.ts';

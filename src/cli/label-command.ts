@@ -1,8 +1,11 @@
 /** `tendril node label` and `tendril site label`. */
 
 import { type Command, InvalidArgumentError } from 'commander';
-import { includeUnavailable } from '../core/capacity/summaries.ts';
-import { claimsOf, claimsOfChanges, type LabelClaims } from '../core/model/label-claims.ts';
+import {
+  claimsOf,
+  claimsOfChanges,
+  type LabelClaims,
+} from '../core/model/messages/label-claims.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ChildView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -102,6 +105,6 @@ async function confirmPending(
 }
 
 function claimsIn({ pendingLabels = [], summary }: ChildView): LabelClaims {
-  const groups = summary ? includeUnavailable(summary).groups : [];
+  const groups = [...(summary?.groups ?? []), ...(summary?.unavailable?.groups ?? [])];
   return [...new Set([...pendingLabels, ...claimsOf(groups)])];
 }

@@ -4,7 +4,7 @@
  */
 import type { FastifyRequest } from 'fastify';
 import type * as z from 'zod/mini';
-import { claimsOfChanges } from '../../core/model/label-claims.ts';
+import { claimsOfChanges } from '../../core/model/messages/label-claims.ts';
 import { submit } from '../context.ts';
 import type { labelNodeBodySchema } from '../schemas.ts';
 

@@ -10,13 +10,13 @@
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
+import { isTrustedLabel } from '../model/labels.ts';
 import {
   confirmedValuesOf,
   describePending,
   isConfirmed,
   type LabelClaims,
-} from '../model/label-claims.ts';
-import { isTrustedLabel } from '../model/labels.ts';
+} from '../model/messages/label-claims.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
 import { distanceText } from './amounts.ts';

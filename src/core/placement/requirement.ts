@@ -8,7 +8,7 @@ import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
 import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
-import type { LabelClaims } from '../model/label-claims.ts';
+import type { LabelClaims } from '../model/messages/label-claims.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';

@@ -1,8 +1,8 @@
 /** Determines which children of an orchestrator may have nodes that match a label selector. */
 
 import { includeUnavailable } from '../../capacity/summaries.ts';
-import { confirmedValuesOf, type LabelClaims } from '../../model/label-claims.ts';
 import { isTrustedLabel } from '../../model/labels.ts';
+import { confirmedValuesOf, type LabelClaims } from '../../model/messages/label-claims.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
 import {
   labelsOfNode,

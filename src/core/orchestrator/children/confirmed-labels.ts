@@ -12,6 +12,7 @@ import { declaredSites } from '../../../services/sites/core/declared-sites.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { includeUnavailable } from '../../capacity/summaries.ts';
+import { isTrustedLabel } from '../../model/labels.ts';
 import {
   absenceOf,
   claimsOf,
@@ -19,8 +20,7 @@ import {
   isConfirmed,
   keyOfClaim,
   type LabelClaims,
-} from '../../model/label-claims.ts';
-import { isTrustedLabel } from '../../model/labels.ts';
+} from '../../model/messages/label-claims.ts';
 import type { Summary } from '../../model/messages/summary.ts';
 import { splitSitePath } from '../../model/sites/site-path.ts';
 import type { Changes } from '../state/changes.ts';

@@ -1,7 +1,7 @@
 /** The leader records the labels of each child's first report (labels/one-entry-per-member). */
 import { limits } from '../../base/limits/limits.ts';
 import { includeUnavailable } from '../../capacity/summaries.ts';
-import { claimsOf, type LabelClaims } from '../../model/label-claims.ts';
+import { claimsOf, type LabelClaims } from '../../model/messages/label-claims.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { Decider } from '../rounds.ts';
 import type { Command } from '../state/commands.ts';

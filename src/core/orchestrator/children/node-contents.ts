@@ -11,7 +11,7 @@ import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
-import { describePending } from '../../model/label-claims.ts';
+import { describePending } from '../../model/messages/label-claims.ts';
 import type {
   ContentsOrders,
   ContentsProgress,

@@ -1,7 +1,7 @@
 /** The requests about children, replicas and tokens. */
 
 import { revokeSite } from '../../../services/sites/core/revoke-site.ts';
-import { isConfirmed } from '../../model/label-claims.ts';
+import { isConfirmed } from '../../model/messages/label-claims.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { createToken, revokeToken } from '../access/token-requests.ts';

@@ -8,7 +8,7 @@ import type { MoveVerdict } from '../../../services/self-organising/core/arrival
 import type { SenderRights } from '../../access/principal.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
-import type { LabelClaims } from '../../model/label-claims.ts';
+import type { LabelClaims } from '../../model/messages/label-claims.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/messages/publication.ts';

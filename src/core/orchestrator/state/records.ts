@@ -7,9 +7,9 @@ import type { MemberMachines } from '../../../services/enrolment/core/member-mac
 import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
-import type { LabelClaims } from '../../model/label-claims.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { BackupOrders } from '../../model/messages/backup-orders.ts';
+import type { LabelClaims } from '../../model/messages/label-claims.ts';
 import type { LinkSettings } from '../../model/messages/link-settings.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';

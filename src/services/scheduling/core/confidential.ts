@@ -1,6 +1,6 @@
 /** Which programs only confirmed labels can draw to a child (labels/confirmed-for-secrets). */
 import { DEFAULT_NAMESPACE } from '../../../core/base/namespaces.ts';
-import { describePending } from '../../../core/model/label-claims.ts';
+import { describePending } from '../../../core/model/messages/label-claims.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   confirmedLabelsOf,

@@ -1,7 +1,7 @@
 /** Applies and deletes Sites. Neither touches the cluster, or the status that it has reported. */
 
 import { KindRecords } from '../../../core/kinds/records.ts';
-import { claimsOfChanges } from '../../../core/model/label-claims.ts';
+import { claimsOfChanges } from '../../../core/model/messages/label-claims.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { confirmLabels } from '../../../core/orchestrator/children/confirmed-labels.ts';

@@ -1,5 +1,9 @@
 /** The members of a formed cluster join it one by one, and their labels need no confirmation. */
-import { claimsOf, keyOfClaim, type LabelClaims } from '../../../../core/model/label-claims.ts';
+import {
+  claimsOf,
+  keyOfClaim,
+  type LabelClaims,
+} from '../../../../core/model/messages/label-claims.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { Formations } from './formations.ts';
 

@@ -8,8 +8,8 @@ import {
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
-import { describePending, keyOfClaim } from '../../../../core/model/label-claims.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
+import { describePending, keyOfClaim } from '../../../../core/model/messages/label-claims.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import { UNCLEAR } from '../../../../core/model/messages/summary.ts';
 import { matches } from '../../../../core/model/selector.ts';

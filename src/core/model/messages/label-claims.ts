@@ -6,10 +6,10 @@
  *  - `*`: the same for all keys.
  */
 import * as z from 'zod/mini';
-import { boundedString, maxItems } from '../base/length-checks.ts';
-import { limits } from '../base/limits/limits.ts';
-import { isTrustedLabel, type LabelChanges } from './labels.ts';
-import { type SummaryGroup, UNCLEAR } from './messages/summary.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { isTrustedLabel, type LabelChanges } from '../labels.ts';
+import { type SummaryGroup, UNCLEAR } from './summary.ts';
 
 export const labelClaimsSchema = z
   .array(boundedString(129 + limits.labelValueLength))
