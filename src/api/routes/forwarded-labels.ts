@@ -14,7 +14,7 @@ export function isLabelPath(path: string): boolean {
   return (kind === 'nodes' || kind === 'clusters') && action === 'labels';
 }
 
-/** Called once the cluster has accepted the request. A permission inside it confirms nothing here. */
+/** Called once the cluster has accepted. A permission inside it confirms nothing here. */
 export async function confirmForwarded(
   request: FastifyRequest,
   cluster: string,

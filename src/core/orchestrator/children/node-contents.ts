@@ -1,7 +1,7 @@
 /**
  * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets the ones
- * that match its confirmed labels: a node for itself, a cluster for its nodes. A child lists what it
- * has in its hello, so after reconnecting it gets only what has changed.
+ * that match its confirmed labels: a node for itself, a cluster for its nodes. A child lists what
+ * it has in its hello, so after reconnecting it gets only what has changed.
  *
  * A node that moves from its home into a formed cluster keeps the files that both want it to have,
  * so the cluster sends nothing until it has heard from the home.
