@@ -29,6 +29,7 @@ import {
   replicaJoinResponseSchema,
   sealedSchema,
 } from '../core/model/messages/join.ts';
+import { labelClaimsSchema } from '../core/model/messages/label-claims.ts';
 import { nodeUsageViewSchema } from '../core/model/messages/node-use.ts';
 import { fullNameSchema } from '../core/model/names.ts';
 import { durationSchema } from '../core/model/spec/fields.ts';
@@ -223,6 +224,8 @@ export const poolQuerySchema = z.strictObject({
 export const labelNodeBodySchema = z.strictObject({
   /** A null value removes the label. */
   labels: labelChangesSchema,
+  /** Entries of `pendingLabels` to confirm. */
+  confirm: z.optional(labelClaimsSchema),
 });
 export const eventsQuerySchema = z.strictObject({
   after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),

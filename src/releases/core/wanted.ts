@@ -49,6 +49,7 @@ import {
   versionOf,
   withMaximumOf,
 } from '../../services/rollouts/core/versions.ts';
+import { isWithheldFromAny } from '../../services/scheduling/core/confidential.ts';
 import type { HistoryEntry } from './history.ts';
 import { findHistory, subjectOf } from './history.ts';
 import type { SiteRecord } from './site-record.ts';
@@ -117,7 +118,8 @@ export function adoptWanted(
     current.parentVersion !== service.wanted?.version &&
     !service.pendingSwitch &&
     hasActivation(service, 'held');
-  if (change === 'instances' || (change === 'settings' && isHeld)) return false;
+  if (change === 'instances') return false;
+  if (change === 'settings' && (isHeld || isWithheldFromAny(state, spec, service))) return false;
   // The parent may have rolled back too, in which case it now wants the program that runs.
   if (current?.cause === 'failure') current.cause = 'apply';
   if (change === 'settings') changeSettings(state, service, spec, changes);

@@ -45,9 +45,11 @@ test('alerts/bounded-per-child: false alerts silence no other site, and end when
   const root = new Root();
   root.say('south', ['x'], alertsOf('NodeWarning', numbered('n', 50)));
   root.wait(20_000);
-  expect(root.problems.size).toBe(20);
+  expect(root.problems.size).toBe(14);
   root.say('ulm', [''], alertsOf('NodeFault', ['box']));
+  root.say('south', ['graz'], alertsOf('NodeFault', ['box']));
   root.wait(20_000);
+  expect(root.problems.has('NodeFault:south/graz/box:below')).toBe(true);
   expect(root.problems.has('NodeFault:ulm/box:below')).toBe(true);
   root.request({ type: 'revokeSite', child: 'south' });
   root.pass(20_000, 'ulm');
@@ -80,7 +82,7 @@ test('only a limited number of the alerts that one child invents is tracked', ()
   root.say('south', [''], alertsOf('ServiceDown', ['till'], 1));
   root.say('ulm', [''], alertsOf('NodeFault', ['box']));
   root.wait(20_000);
-  expect(root.problems.size).toBe(5 + 2);
+  expect(root.problems.size).toBe(3 + 2); // a site below a region gets about half
   root.say('south', ['x'], alertsOf('NodeFault', ['real']));
   root.wait(60_000);
   expect(root.problems.has('NodeFault:south/x/real:below')).toBe(true);
