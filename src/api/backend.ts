@@ -11,7 +11,12 @@ import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import type { RateLimit } from '../core/model/quota.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  RevocationRequest,
+} from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
 import type {
   AuditFilter,
@@ -83,6 +88,8 @@ export interface Backend {
    */
   readingsOf(subject: ReadingSubject): ReadingsView;
   tokens(): readonly TokenView[];
+  /** The response that the revocation would get now. */
+  previewRevocation(request: RevocationRequest): Result<RequestOutcome, RequestRefusal>;
   volumes(): readonly VolumeView[];
   /**
    * Deletes the volume's data wherever no instance needs it. Rejects with a CodedError. `owner` is

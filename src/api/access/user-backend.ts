@@ -29,12 +29,13 @@ import { refused } from '../../core/base/result.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ClientRequest, RevocationRequest } from '../../core/model/requests.ts';
 import type { RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
+import { issuerOf } from '../../core/orchestrator/access/lineage.ts';
 import { listActions } from '../../core/orchestrator/audit/apply-audited.ts';
 import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import { type ChildCall, callChild } from '../../io/node-client.ts';
@@ -58,17 +59,27 @@ import {
   visibleChild,
   visibleRefusal,
   visibleResource,
+  visibleRevocation,
 } from './visibility.ts';
 
 type UserChange = Omit<ChangeQuery, 'accepted'> & Partial<Pick<ChangeQuery, 'accepted'>>;
 
 const NEEDS_CONSENT = { code: 'needs_consent', what: '' } as const;
 
+/** The requests that issue tokens or hand them over. */
+const NEEDS_SENDER: ReadonlySet<ClientRequest['type']> = new Set([
+  'approveMachine',
+  'createToken',
+  'revokeToken',
+  'revokeUser',
+]);
+
 /** The methods of `Backend` that are hidden from routes. */
 type Internal =
   | 'authenticate'
   | 'principalOf'
   | 'refuseEscalation'
+  | 'previewRevocation'
   | 'rateLimitOf'
   | 'names'
   | 'serviceKeys'
@@ -410,6 +421,26 @@ export class UserBackend implements Omit<Backend, Internal> {
     );
   }
 
+  /** Applies a revocation or previews it. The response names only what the user may see. */
+  async revoke(request: RevocationRequest, isDryRun: boolean, idempotencyKey?: string) {
+    this.checkRequest(request);
+    const answer = isDryRun
+      ? this.#backend.previewRevocation(this.#withSender(request))
+      : await this.submit(request, idempotencyKey);
+    if (!answer.ok) throw refusalError(answer.error);
+    const { effect, name, revocation } = answer.value;
+    return {
+      effect,
+      name,
+      revocation: revocation && visibleRevocation(this.principal, revocation),
+    };
+  }
+
+  #withSender<Request extends ClientRequest>(request: Request): Request {
+    if (!NEEDS_SENDER.has(request.type)) return request;
+    return { ...request, by: issuerOf(this.principal, this.#init.sender()) };
+  }
+
   #withConsent({ accepted = [], ...query }: UserChange): ChangeQuery {
     const rights = limitedRightsOf(this.principal);
     return { ...query, rights, accepted: [...accepted, ...this.#init.accepted()] };
@@ -433,7 +464,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${ownerKeyOf(this.principal)} ${idempotencyKey}`;
     const completed = requests.map((request) =>
-      this.#features.reduce((one, f) => f.completeRequest?.(this.principal, one) ?? one, request),
+      this.#features.reduce(
+        (one, feature) => feature.completeRequest?.(this.principal, one) ?? one,
+        this.#withSender(request),
+      ),
     );
     const rights = limitedRightsOf(this.principal);
     const outcome = await send(completed, key, this.#init.sender(), rights);

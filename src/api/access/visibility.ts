@@ -19,6 +19,7 @@ import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
+import type { RevocationFacts } from '../../core/model/views/revocation.ts';
 import type {
   ChildView,
   EventView,
@@ -146,4 +147,10 @@ export function seesToken(principal: Principal, { user }: TokenView): boolean {
   if (isAllowed(principal, 'users.read')) return true;
   if (user === undefined) return isAllowed(principal, 'system.read');
   return user === principal.name && principal.identity?.groups === undefined;
+}
+
+export function visibleRevocation(principal: Principal, facts: RevocationFacts): RevocationFacts {
+  const isSeen = (token: TokenView) => seesToken(principal, token);
+  const members = facts.members.filter(({ name }) => seesChild(principal, name));
+  return { ended: facts.ended.filter(isSeen), kept: facts.kept.filter(isSeen), members };
 }

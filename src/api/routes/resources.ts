@@ -7,6 +7,7 @@ import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
+import { userKind } from '../../core/kinds/user/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';
@@ -132,6 +133,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
     },
   );
 
+  if (kind === userKind) return; // see tokens.ts
   api.delete(
     `/v1/${plural}/:name`,
     {

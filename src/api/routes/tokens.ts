@@ -2,22 +2,32 @@
  * Tokens for users, and for machines that join. src/core/orchestrator/access/escalation.ts decides
  * who may create and revoke which token.
  */
-import type * as z from 'zod/mini';
+import * as z from 'zod/mini';
 import { isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
 import { formatDuration } from '../../core/base/duration.ts';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { nameSchema } from '../../core/model/spec/service.ts';
 import { idPrefixOfToken } from '../../core/model/token.ts';
 import { createdTokenSchema, createTokenBodySchema } from '../../core/model/token-schemas.ts';
-import { type Api, type RouteContext, submit } from '../context.ts';
+import { revocationResponseSchema } from '../../core/model/views/revocation.ts';
+import { type Api, idempotencyKey, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
-import { outcomeSchema, tokenListSchema, tokenParamsSchema } from '../schemas.ts';
+import { tokenListSchema, tokenParamsSchema } from '../schemas.ts';
 
 const tags = ['tokens'];
 
 /** Short, because such a token may remain in a shell history or in an environment. */
 const JOIN_TTL_MS = 24 * 3_600_000;
 const USER_TTL_MS = 90 * 86_400_000;
+
+const handoverFields = {
+  /** The ids of descendants that stay valid, with commas. The caller becomes their issuer. */
+  keep: z.optional(boundedString(limits.tokens * 16)),
+  /** A user who could have issued the kept tokens, and whose deletion will end them too. */
+  to: z.optional(nameSchema),
+};
 
 type TokenBody = z.output<typeof createTokenBodySchema>;
 
@@ -67,20 +77,63 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
     },
   );
 
-  api.delete(
-    '/v1/tokens/:id',
-    {
+  revocationRoutes(api);
+}
+
+/** The previews have paths of their own, because a site of 0.1.0 would ignore a query. */
+function revocationRoutes(api: Api): void {
+  const common = {
+    description:
+      'The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.',
+    response: { 200: revocationResponseSchema },
+  };
+  const errors = ['not_found', 'conflict', 'last_administrator'] as const;
+  for (const isDryRun of [false, true]) {
+    const [method, suffix] = isDryRun ? ['GET', '/revocation'] : ['DELETE', ''];
+    api.route({
+      method,
+      url: `/v1/tokens/:id${suffix}`,
       schema: {
-        operationId: 'revokeToken',
-        summary: 'Revokes a token; machines that have joined with it remain members',
+        ...common,
+        operationId: isDryRun ? 'previewTokenRevocation' : 'revokeToken',
+        summary: isDryRun ? 'Lists what would end with a token' : 'Revokes a token',
         tags,
         params: tokenParamsSchema,
-        response: { 200: outcomeSchema },
+        querystring: z.strictObject({
+          ...handoverFields,
+          /** The caller's token, which this one has issued, takes over its other children. */
+          rotate: z.optional(z.literal('true')),
+        }),
       },
-      config: { permission: 'any', errors: ['not_found', 'last_administrator'] },
-    },
-    (request) => submit(request, { type: 'revokeToken', id: request.params.id }),
-  );
+      config: { permission: 'any', errors },
+      handler(request) {
+        const { keep, rotate, to } = request.query;
+        const terms = { keep: keep?.split(','), to, ...(rotate && { isRotation: true }) };
+        const write = { type: 'revokeToken', id: request.params.id, ...terms } as const;
+        return request.backend.revoke(write, isDryRun, idempotencyKey(request));
+      },
+    });
+    api.route({
+      method,
+      url: `/v1/users/:name${suffix}`,
+      schema: {
+        ...common,
+        operationId: isDryRun ? 'previewUserDeletion' : 'deleteUser',
+        summary: isDryRun ? 'Lists what would end with a user' : 'Deletes a user',
+        tags: ['users'],
+        // Also the name of a user of OpenID Connect.
+        params: z.strictObject({ name: boundedString(2 * limits.bindingNameLength) }),
+        querystring: z.strictObject(handoverFields),
+      },
+      config: { permission: 'users.write', errors },
+      handler(request) {
+        const { keep, to } = request.query;
+        const { name } = request.params;
+        const write = { type: 'revokeUser', name, keep: keep?.split(','), to } as const;
+        return request.backend.revoke(write, isDryRun, idempotencyKey(request));
+      },
+    });
+  }
 }
 
 /**

@@ -14,7 +14,12 @@ import { kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  RevocationRequest,
+} from '../../core/model/requests.ts';
 import { replicasOf } from '../../core/model/spec/replica-count.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/spec/self-organising.ts';
@@ -36,6 +41,7 @@ import type {
   VolumeView,
 } from '../../core/model/views/views.ts';
 import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
+import { previewRevocation } from '../../core/orchestrator/access/revoke.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
@@ -189,6 +195,8 @@ export class MemoryBackend implements Backend {
   operations = () => [...this.#core.state.part(Formations).operations.values()].map(operationView);
   pool = () => this.freeNodes;
   tokens = () => [...this.#tokens.values()];
+  previewRevocation = (request: RevocationRequest) =>
+    previewRevocation(this.#core.state, request, 0);
   runs = (selection: RunSelection) => runViews(this.#core.state.part(TaskQueue), selection);
   run = (id: string) =>
     this.runs({ limit: taskLimits.taskRuns }).find((run) => run.id === id) ?? null;
@@ -453,6 +461,8 @@ export class MemoryBackend implements Backend {
         });
         return ok({ effect: 'created', name: id });
       }
+      case 'revokeUser':
+        return missing(`user ${request.name}`);
       case 'revokeToken':
         return this.#tokens.delete(request.id)
           ? ok({ effect: 'deleted', name: request.id })

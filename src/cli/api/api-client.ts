@@ -52,6 +52,10 @@ import {
   type ReplicaRole,
 } from '../../core/model/views/replicas.ts';
 import {
+  type RevocationResponse,
+  revocationResponseSchema,
+} from '../../core/model/views/revocation.ts';
+import {
   type ChildView,
   type ChosenInstance,
   childViewSchema,
@@ -357,8 +361,22 @@ export class ApiClient {
     return this.#write(createdTokenSchema, 'POST', '/v1/tokens', token);
   }
 
-  revokeToken(id: string): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'DELETE', `/v1/tokens/${encodeURIComponent(id)}`);
+  revokeToken(id: string): Promise<RevocationResponse> {
+    return this.revoke('token', id);
+  }
+
+  revoke(
+    kind: 'token' | 'user',
+    name: string,
+    query: Record<string, string> = {},
+    isDryRun = false,
+  ): Promise<RevocationResponse> {
+    const text = new URLSearchParams(query).toString();
+    const path = `/v1/${kind}s/${encodeURIComponent(name)}`;
+    const suffix = text && `?${text}`;
+    return isDryRun
+      ? this.#get(revocationResponseSchema, `${path}/revocation${suffix}`)
+      : this.#write(revocationResponseSchema, 'DELETE', path + suffix);
   }
 
   /** Events after this sequence number that the orchestrator still remembers, oldest first. */

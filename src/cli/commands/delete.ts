@@ -200,10 +200,14 @@ async function checkOptions(
 async function deleteOne(
   { client, shell }: HookContext,
   { kind, name, shown = name }: DeletedResource,
-  { ignoreNotFound = false }: DeleteFlags,
+  { ignoreNotFound = false, yes = false }: DeleteFlags,
   options: DeleteOptions,
 ): Promise<void> {
   try {
+    if (kind === 'user') {
+      const { revoke } = await import('../confirm/revoke.ts');
+      return await revoke({ client, shell }, kind, [name], { yes });
+    }
     const remove = () =>
       kind === 'volume'
         ? client.deleteVolume(name)

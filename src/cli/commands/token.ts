@@ -11,10 +11,9 @@ import {
   TOKEN_ROLES,
   type TokenRole,
 } from '../../core/model/token.ts';
-import type { TokenView } from '../../core/model/views/views.ts';
 import { explainToken } from '../../features/cli.ts';
 import { credentialFor } from '../api/credential.ts';
-import { unlessForbidden } from '../api/unless-forbidden.ts';
+import { addRevokeOptions, type RevokeFlags, revoke } from '../confirm/revoke.ts';
 import { withClient, withTransport } from '../connect.ts';
 import { chooseTarget } from '../context/target.ts';
 import { nameOf } from '../kinds.ts';
@@ -97,49 +96,20 @@ function registerListAndRevoke(group: Command, shell: Shell): void {
     withClient(shell, called, (client) => show(shell, client, 'token', [], flags)),
   );
 
-  const revoke = group
-    .command('revoke')
-    .description('Revokes tokens. Machines that have joined with them remain members.')
+  const remove = addRevokeOptions(group.command('revoke'))
+    .description(
+      'Revokes tokens, and all tokens that were created with them, except the one that you are using. ' +
+        'Machines that have joined with them remain members.',
+    )
     .argument('<ids...>', 'IDs from `tendril token list`');
-  addExamples(revoke, 'tendril token revoke 5f3a9c').action(
-    async (ids: string[], _flags: unknown, called: Command) => {
-      await withClient(shell, called, async (client) => {
-        const before = await unlessForbidden(client.tokens(), []);
-        for (const written of ids) {
-          const id = nameOf('token', written);
-          await client.revokeToken(id);
-          shell.stdout.write(`token/${id} revoked\n`);
-        }
-        warnOfNewerTokens(
-          shell,
-          before,
-          ids.map((written) => nameOf('token', written)),
-        );
-      });
-    },
-  );
-}
-
-/** Newer tokens stay valid, because users rotate a token by creating its successor with it. */
-function warnOfNewerTokens(
-  shell: Shell,
-  tokens: readonly TokenView[],
-  ids: readonly string[],
-): void {
-  const revoked = tokens.filter(
-    ({ id, role }) => ids.includes(id) && (role === 'user' || role === 'admin'),
-  );
-  const newer = tokens.filter(
-    ({ createdAtMs, id, role, user }) =>
-      !ids.includes(id) &&
-      revoked.some(
-        (one) => one.role === role && one.user === user && one.createdAtMs <= createdAtMs,
-      ),
-  );
-  if (newer.length > 0)
-    shell.stderr.write(
-      `note: after a theft, also revoke this user's newer tokens: ${newer.map(({ id }) => id).join(' ')}\n`,
-    );
+  addExamples(
+    remove,
+    'tendril token revoke 5f3a9c --dry-run',
+    'tendril token revoke 5f3a9c --keep u71b2d0',
+  ).action((written: string[], flags: RevokeFlags, called: Command) => {
+    const ids = written.map((id) => nameOf('token', id));
+    return withClient(shell, called, (client) => revoke({ client, shell }, 'token', ids, flags));
+  });
 }
 
 function roleOption(text: string): TokenRole {

@@ -1,11 +1,12 @@
 /** `tendril user create | list | delete | grant | revoke` */
 
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { describeBinding } from '../../core/access/describe-binding.ts';
 import { formatDuration } from '../../core/base/duration.ts';
 import { userKind } from '../../core/kinds/user/kind.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { UserClient } from '../api/user-client.ts';
+import { addRevokeOptions, type RevokeFlags, revoke } from '../confirm/revoke.ts';
 import { withClient } from '../connect.ts';
 import { HintedError } from '../hinted-error.ts';
 import { nameOf } from '../kinds.ts';
@@ -42,21 +43,19 @@ export function register(program: Command, shell: Shell): void {
     withClient(shell, called, (client) => show(shell, client, 'user', [], flags)),
   );
 
-  const remove = group
-    .command('delete')
-    .description('Deletes users with their tokens and roles. Their services keep running.')
-    .argument('<names...>', 'names of users')
-    // Nothing is asked, but `tendril delete user` accepts the flag too.
-    .addOption(new Option('-y, --yes').hideHelp());
-  addExamples(remove, 'tendril user delete alice').action(
-    (names: string[], _flags: unknown, called: Command) =>
-      withClient(shell, called, async (client) => {
-        for (const written of names) {
-          const { name } = await client.deleteResource(userKind, nameOf('user', written));
-          shell.stdout.write(`user/${name} deleted\n`);
-        }
-      }),
-  );
+  const remove = addRevokeOptions(group.command('delete'))
+    .description(
+      'Deletes users with their roles, their tokens and all tokens that they have issued. Their services keep running.',
+    )
+    .argument('<names...>', 'names of users, or of issuers from `tendril token list`');
+  addExamples(
+    remove,
+    'tendril user delete alice',
+    'tendril user delete alice --keep u71b2d0 --to bob',
+  ).action((written: string[], flags: RevokeFlags, called: Command) => {
+    const names = written.map((name) => nameOf('user', name));
+    return withClient(shell, called, (client) => revoke({ client, shell }, 'user', names, flags));
+  });
 
   registerRoleChanges(group, shell);
 }
@@ -103,10 +102,10 @@ function registerRoleChanges(group: Command, shell: Shell): void {
       }),
   );
 
-  const revoke = addRoleOptions(group.command('revoke')).description(
+  const withdraw = addRoleOptions(group.command('revoke')).description(
     'Revokes a role from a user. Without --namespace and --in-site, revokes it everywhere.',
   );
-  addExamples(revoke, 'tendril user revoke alice --role viewer --namespace blog').action(
+  addExamples(withdraw, 'tendril user revoke alice --role viewer --namespace blog').action(
     (name: string, _flags: RoleFlags, called: Command) =>
       withClient(shell, called, async (client) => {
         for (const role of await revokeRole(client, name, roleOf(called)))

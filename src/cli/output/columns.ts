@@ -10,6 +10,7 @@ import {
 } from '../../core/kinds/kind.ts';
 import { formatChildState } from '../../core/model/child-state.ts';
 import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
+import { describeIssuer } from '../../core/model/views/describe-token.ts';
 import type { ReplicaView } from '../../core/model/views/replicas.ts';
 import type {
   ChildView,
@@ -245,6 +246,7 @@ export const tokenColumns: readonly Column<TokenView>[] = [
   { head: 'ROLE', cell: (view) => wordForUsers(view.role) },
   { head: 'SITE', isNeededBy: ({ name }) => name !== undefined, cell: (view) => view.name ?? '' },
   { head: 'USER', cell: (view) => view.user ?? '' },
+  { head: 'ISSUER', cell: describeIssuer },
   { head: 'USES LEFT', cell: (view) => String(view.usesLeft ?? (view.user ? '' : 'any')) },
   {
     head: 'EXPIRES',

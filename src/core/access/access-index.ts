@@ -7,7 +7,13 @@
  *  - access/relevant-bindings-only: A cluster gets only the bindings that apply in it or below it,
  *    with the users of those bindings and the allowances of their namespaces.
  */
-import type { AccessEntry, AllowanceEntry, BindingEntry, UserEntry } from '../model/access.ts';
+import type {
+  AccessEntry,
+  AllowanceEntry,
+  BindingEntry,
+  FormerEntry,
+  UserEntry,
+} from '../model/access.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
 import { PERMISSIONS } from './permissions.ts';
 import type { Grant, Identity, Principal, Scope } from './principal.ts';
@@ -17,6 +23,8 @@ export type UserToken = UserEntry['tokens'][number] & { readonly owner: Identity
 export class AccessIndex {
   /** The users' tokens, keyed by token id. */
   readonly tokens = new Map<string, UserToken>();
+  /** The issuers that are gone, here and above. */
+  readonly formers: FormerEntry[] = [];
   readonly #users: UserEntry[] = [];
   readonly #bindings: BindingEntry[] = [];
   readonly #allowances: AllowanceEntry[] = [];
@@ -30,6 +38,7 @@ export class AccessIndex {
     for (const entry of entries)
       if (entry.type === 'user') this.#users.push(entry);
       else if (entry.type === 'binding') this.#bindings.push(entry);
+      else if (entry.type === 'former') this.formers.push(entry);
       else this.#allowances.push(entry);
     for (const { level, name, tokens } of this.#users)
       for (const token of tokens) this.tokens.set(token.id, { ...token, owner: { name, level } });
@@ -103,7 +112,8 @@ export class AccessIndex {
     const allowances = this.#allowances
       .map((allowance) => ({ ...allowance, level: allowance.level + 1 }))
       .filter((allowance) => bindings.some((binding) => covers(binding, allowance)));
-    const entries = [...users, ...bindings, ...allowances];
+    const formers = this.formers.map((former) => ({ ...former, level: former.level + 1 }));
+    const entries = [...users, ...bindings, ...allowances, ...formers];
     this.#forClusters.set(key, entries);
     return entries;
   }

@@ -64,10 +64,20 @@ const allowanceEntrySchema = z.strictObject({
 });
 export type AllowanceEntry = z.output<typeof allowanceEntrySchema>;
 
+/** See `FormerIssuer`. `name` is a result of `keyOfFormer`. Needs protocol version 2. */
+const formerEntrySchema = z.strictObject({
+  type: z.literal('former'),
+  level,
+  name: text,
+  heir: z.optional(text),
+});
+export type FormerEntry = z.output<typeof formerEntrySchema>;
+
 const accessEntrySchema = z.discriminatedUnion('type', [
   userEntrySchema,
   bindingEntrySchema,
   allowanceEntrySchema,
+  formerEntrySchema,
 ]);
 export type AccessEntry = z.output<typeof accessEntrySchema>;
 

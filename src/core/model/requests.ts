@@ -6,11 +6,12 @@ import type { ApplicationRequest, ReleaseChoice } from './application-requests.t
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { LinkSettings } from './messages/link-settings.ts';
-import type { ChildKind } from './messages/membership.ts';
+import type { ChildKind, Issuer } from './messages/membership.ts';
 import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
 import type { PendingAction, RecordedAction } from './views/audit.ts';
 import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
+import type { RevocationFacts } from './views/revocation.ts';
 
 /** Creates or updates the service. Does nothing if the service is unchanged. */
 export interface ServiceRequest {
@@ -49,6 +50,21 @@ export interface ApplyChange {
   /** The state's `changeCount` at which the leader has found that all parts succeed. */
   readonly triedAt?: number | undefined;
 }
+
+/** Ends a token or a user, and the tokens that descend from it. */
+export type RevocationRequest = (
+  | { readonly type: 'revokeToken'; readonly id: string }
+  | { readonly type: 'revokeUser'; readonly name: string }
+) & {
+  /** The sender, as the API has authenticated it. */
+  readonly by?: Issuer | undefined;
+  /** Descendants that stay valid, with the sender as their issuer. */
+  readonly keep?: readonly string[] | undefined;
+  /** A user who becomes an issuer of the kept tokens too. */
+  readonly to?: string | undefined;
+  /** The sender's token replaces the revoked one, and takes over all of its children. */
+  readonly isRotation?: boolean | undefined;
+};
 
 export type ClientRequest =
   | ApplyChange
@@ -173,8 +189,9 @@ export type ClientRequest =
       readonly name?: string | undefined;
       readonly expiresAtMs: number | null;
       readonly uses: number | null;
+      readonly by?: Issuer | undefined;
     }
-  | { readonly type: 'revokeToken'; readonly id: string }
+  | RevocationRequest
   /** A node or cluster joins with a token. The same key and name mean the same member. */
   | {
       readonly type: 'registerChild';
@@ -223,6 +240,8 @@ export interface RequestOutcome {
   readonly application?: { readonly version: number; readonly createdAtMs: number };
   /** For a change: the services that it concerns, also through their configs, secrets or values. */
   readonly services?: readonly AffectedService[];
+  /** For a revocation: its consequences. They are not remembered for a repeated request. */
+  readonly revocation?: RevocationFacts;
 }
 
 export interface AffectedService {

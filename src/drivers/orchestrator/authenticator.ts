@@ -10,6 +10,7 @@ import { hasExpired, parseToken, type Token } from '../../core/model/token.ts';
 import type { TokenView } from '../../core/model/views/views.ts';
 import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';
 import { refuseBeyondRights } from '../../core/orchestrator/access/sender-rights.ts';
+import { tokenViews } from '../../core/orchestrator/access/token-views.ts';
 import {
   checkToken,
   type TokenRefusal,
@@ -17,7 +18,6 @@ import {
 } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
-import { tokenViews } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { TokenUses } from './token-uses.ts';
 

@@ -12,7 +12,7 @@ import {
 } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
 import type { TokenUse } from '../../core/model/views/views.ts';
-import { isLoginToken } from '../../core/orchestrator/access/token-requests.ts';
+import { isLoginToken } from '../../core/orchestrator/access/end-tokens.ts';
 import { checkToken, NO_TOKEN, timeForToken } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { TokenUses } from './token-uses.ts';

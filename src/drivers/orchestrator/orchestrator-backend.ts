@@ -12,7 +12,12 @@ import { kindNamed } from '../../core/kinds/registry.ts';
 import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  RevocationRequest,
+} from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
 import type { AuditFilter, RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
@@ -34,6 +39,7 @@ import type {
   ViewChange,
   VolumeView,
 } from '../../core/model/views/views.ts';
+import { previewRevocation } from '../../core/orchestrator/access/revoke.ts';
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
 import { volumeViews } from '../../data/core/volume-requests.ts';
@@ -218,6 +224,10 @@ export class OrchestratorBackend {
 
   tokens(): readonly TokenView[] {
     return this.#authenticator.tokens();
+  }
+
+  previewRevocation(request: RevocationRequest): Result<RequestOutcome, RequestRefusal> {
+    return previewRevocation(this.#state, request, this.#components.clock.nowMs());
   }
 
   volumes(): readonly VolumeView[] {

@@ -18,6 +18,8 @@ export const accessLimits = {
   bindingNameLength: 256,
   /** Valid tokens of one user. Protects the log from a user who creates tokens in a loop. */
   tokensPerUser: 20,
+  /** Former login tokens and users that are remembered. Protects the links to sites. */
+  formerIssuers: 256,
   /** The lifetime of a user's token. Protects against a token that was copied and forgotten. */
   userTokenLifeMs: 365 * 86_400_000,
   /** Addresses that are remembered for one token. Protects the memory of the API. */

@@ -21,7 +21,7 @@ export const userKind: ResourceKind<UserSpec, UserView> = {
   viewSchema: userViewSchema,
   columns: userColumns,
   applyRequest: (declaration) => ({ type: 'applyResource', kind: KIND, ...declaration }),
-  deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
+  deleteRequest: (name) => ({ type: 'revokeUser', name }),
   views: (context) => context.state.resourcesOf(KIND).map((record) => userView(record, context)),
   view(name, context) {
     const record = context.state.resource(KIND, name);

@@ -7,6 +7,26 @@ export type ChildKind = (typeof CHILD_KINDS)[number];
 /** The header of an uplink in which a child describes its machine (ADR 0103). */
 export const MACHINE_HEADER = 'tendril-machine';
 
+/** The authenticated sender of the request that has created a token (access/ends-with-issuer). */
+export interface Issuer {
+  /** The id of the sender's token. Undefined for a login with OpenID Connect. */
+  readonly token?: string | undefined;
+  /** Set if `token` belongs to an orchestrator above this one. */
+  readonly isAbove?: true | undefined;
+  /** The sender's user, if any, and the users that had issued ancestors which are gone. */
+  readonly users: readonly { readonly name: string; readonly level: number }[];
+}
+
+/** A login token or a user that is gone. Sites need it for the tokens that it has issued there. */
+export interface FormerIssuer {
+  readonly kind: 'token' | 'user';
+  readonly name: string;
+  /** The token that has taken over its children. Without one, they end. */
+  readonly heir?: string | undefined;
+  /** The descendant that was used to revoke it, and that a further revocation of it ends. */
+  readonly successor?: string | undefined;
+}
+
 export interface TokenRecord {
   readonly id: string;
   /** The SHA-256 hash of the token's secret, in hex. */
@@ -18,6 +38,8 @@ export interface TokenRecord {
    * For a token with the role `user`: the public key with which clusters verify its site tokens.
    */
   readonly siteKey?: string | undefined;
+  /** Undefined if the orchestrator itself, or version 0.1.0, has created the token. */
+  readonly issuer?: Issuer | undefined;
   readonly createdAtMs: number;
   /** Null if the token does not expire. */
   readonly expiresAtMs: number | null;

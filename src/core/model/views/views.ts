@@ -275,6 +275,13 @@ export const tokenViewSchema = z.strictObject({
   user: z.optional(z.string()),
   /** The only name under which a site can join with the token. */
   name: z.optional(z.string()),
+  /**
+   * The token and the users whose revocation ends this token. Null if none is recorded, and absent
+   * for a token that belongs to an orchestrator above.
+   */
+  issuer: z.optional(
+    z.nullable(z.strictObject({ token: z.optional(z.string()), users: z.array(z.string()) })),
+  ),
   /** The token's last use from each address since this replica started, newest first. */
   lastUses: z.optional(z.array(tokenUseSchema)),
   createdAtMs: z.number(),

@@ -8,6 +8,7 @@ import { splitByLength } from '../../base/collections/batches.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { type AccessEntry, type AccessOrders, idOfEntry } from '../../model/access.ts';
+import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import { withoutChanges } from '../children/desired.ts';
 import type { ObservedChild } from '../children/observed-child.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -31,7 +32,7 @@ export class AccessSender {
     this.#sent.delete(link);
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
     if (!isCluster) return;
-    const wanted = accessIndexOf(state).entriesFor(child);
+    const wanted = readableBy(link, accessIndexOf(state).entriesFor(child));
     this.#sent.set(link, wanted);
     if (digest !== digestOfEntries(state, wanted))
       this.#send(child, link, { all: true, set: [...wanted], unset: [] });
@@ -51,7 +52,7 @@ export class AccessSender {
     for (const [child, link] of observations.children) {
       const sent = this.#sent.get(link);
       if (sent === undefined) continue;
-      const wanted = index.entriesFor(child);
+      const wanted = readableBy(link, index.entriesFor(child));
       if (last === null || last.sent !== sent || last.wanted !== wanted)
         last = { sent, wanted, orders: changesBetween(sent, wanted) };
       this.#sent.set(link, wanted);
@@ -77,6 +78,12 @@ export class AccessSender {
     for (const access of batches)
       this.#context.emit({ type: 'sendToChild', child, message: { ...message, access } });
   }
+}
+
+/** A cluster of the first protocol version records no issuers, and would refuse their entries. */
+function readableBy({ protocol }: ObservedChild, entries: Entries): Entries {
+  if (protocol > FIRST_PROTOCOL_VERSION) return entries;
+  return entries.filter(({ type }) => type !== 'former');
 }
 
 const digests = new WeakMap<Entries, string>();

@@ -51,7 +51,7 @@ export function bindingEntryOf(
 
 /**
  * Builds the access entries for the users, role bindings and allowances declared here. Tokens
- * without a user are left out, so they never reach a cluster.
+ * without a user are left out, so a cluster never accepts them.
  */
 function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   const users = new Map<string | undefined, UserEntry>();
@@ -72,5 +72,15 @@ function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
     if (require) return { ...entry, require };
     return allow ? entry : [];
   });
-  return [...users.values(), ...bindings, ...allowances];
+  const formers = (state.formerIssuers ?? []).flatMap(({ heir, kind, name }): AccessEntry[] =>
+    kind === 'user' && users.has(name)
+      ? []
+      : [{ type: 'former', level: 0, name: keyOfFormer(state, kind, name), ...(heir && { heir }) }],
+  );
+  return [...users.values(), ...bindings, ...allowances, ...formers];
+}
+
+/** Hides the name of a user, because sites at which the user had no role get the key too. */
+export function keyOfFormer({ hash }: OrchestratorState, kind: 'token' | 'user', name: string) {
+  return kind === 'token' ? name : `user-${hash(name).slice(0, 16)}`;
 }

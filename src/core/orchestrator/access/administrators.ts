@@ -14,7 +14,7 @@ import { bindingsIn } from './access-state.ts';
 /** What a request would remove, by name or id. */
 interface Removal {
   readonly user?: string;
-  readonly token?: string;
+  readonly tokens?: ReadonlySet<string>;
   readonly binding?: string;
   /** The new spec, if the role binding is replaced. */
   readonly replacement?: RoleBindingSpec;
@@ -32,8 +32,13 @@ export function refuseLastAdministrator(state: OrchestratorState, removal: Remov
  * If all administrators of a root look expired, returns the token that lasted longest. It has to
  * work again if the clock turns out to be ahead (access/no-lasting-lockout).
  */
-export function findRecoveryToken(state: OrchestratorState, nowMs: number) {
-  if (state.upstream !== null || hasAdministrator(state, {}, nowMs)) return undefined;
+export function findRecoveryToken(
+  state: OrchestratorState,
+  nowMs: number,
+  expiring: ReadonlySet<string>,
+) {
+  if (state.upstream !== null || hasAdministrator(state, { tokens: expiring }, nowMs))
+    return undefined;
   return administratorTokens(state, {})
     .sort((a, b) => (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0))
     .at(-1);
@@ -53,7 +58,7 @@ function administratorTokens(state: OrchestratorState, removal: Removal) {
     ),
   );
   return [...state.tokens.values()].filter((token) => {
-    if (token.id === removal.token || token.isExpired) return false;
+    if (removal.tokens?.has(token.id) || token.isExpired) return false;
     if (token.user === undefined) return token.role === 'admin';
     return token.user !== removal.user && administrators.has(token.user);
   });

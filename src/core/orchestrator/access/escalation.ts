@@ -6,35 +6,19 @@
  */
 
 import { grantOf } from '../../access/access-index.ts';
-import { PERMISSIONS, type Permission, TOKEN_PERMISSIONS } from '../../access/permissions.ts';
-import { type Grant, isAllowed, ownUserOf, type Principal } from '../../access/principal.ts';
+import { PERMISSIONS } from '../../access/permissions.ts';
+import type { Principal } from '../../access/principal.ts';
 import type { RoleSpec } from '../../kinds/role/schema.ts';
 import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
-import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
-import type { TokenRole } from '../../model/token.ts';
+import type { ClientRequest, RequestRefusal, RevocationRequest } from '../../model/requests.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { accessIndexOf, bindingEntryOf } from './access-state.ts';
-
-type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
-
-/**
- * The permissions needed to create or revoke a token of each role. A cluster can attract the work
- * of any namespace, along with its objects, and a replica receives the whole state.
- */
-const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> = {
-  worker: ['nodes.write'],
-  free: ['nodes.write'],
-  cluster: ['nodes.write', 'objects.read'],
-  enrol: ['nodes.write', 'objects.read'],
-  voter: PERMISSIONS,
-  learner: PERMISSIONS,
-  admin: PERMISSIONS,
-  viewer: ['users.write', ...TOKEN_PERMISSIONS.viewer],
-  user: ['users.write'],
-};
+import { bindingEntryOf } from './access-state.ts';
+import { findTokenOrSuccessor } from './end-tokens.ts';
+import { descendantsOf } from './lineage.ts';
+import { type Rights, refuseLacking, rightsForToken, rightsOfUser } from './token-rights.ts';
 
 /**
  * Returns a refusal if the request would grant, change or revoke a permission that its sender
@@ -45,16 +29,11 @@ export function refuseEscalation(
   principal: Principal,
   request: ClientRequest,
 ): RequestRefusal | null {
-  for (const { namespaces, permissions } of rightsFor(state, principal, request))
-    for (const namespace of namespaces ?? [undefined]) {
-      const scope = namespace === undefined ? undefined : { namespace, level: 0 };
-      const lacking = permissions.find((permission) => !isAllowed(principal, permission, scope));
-      if (lacking === undefined) continue;
-      const place = namespace === undefined ? '' : ` in namespace ${namespace}`;
-      const what = `${principal.name} lacks the permission ${lacking}${place}`;
-      return { code: 'forbidden', what, details: [] };
-    }
-  return definitionOf(request).refuseSender?.(state, principal, request) ?? null;
+  return (
+    refuseLacking(principal, rightsFor(state, principal, request)) ??
+    definitionOf(request).refuseSender?.(state, principal, request) ??
+    null
+  );
 }
 
 function rightsFor(
@@ -65,10 +44,9 @@ function rightsFor(
   switch (request.type) {
     case 'createToken':
       return rightsForToken(state, principal, request);
-    case 'revokeToken': {
-      const token = state.tokens.get(request.id);
-      return token ? rightsForToken(state, principal, token) : [];
-    }
+    case 'revokeToken':
+    case 'revokeUser':
+      return rightsForRevocation(state, principal, request);
     case 'applyResource':
     case 'deleteResource':
       return rightsForResource(state, request);
@@ -77,14 +55,28 @@ function rightsFor(
   }
 }
 
-function rightsForToken(
+/** The descendants that end need no rights, or a thief could create one that blocks the request. */
+function rightsForRevocation(
   state: OrchestratorState,
   principal: Principal,
-  { role, user }: Pick<TokenRecord, 'role' | 'user'>,
+  request: RevocationRequest,
 ): readonly Rights[] {
-  if (user !== undefined && user === ownUserOf(principal)) return [];
-  const own = { permissions: PERMISSIONS_FOR_TOKEN[role], namespaces: null };
-  return user === undefined ? [own] : [own, ...rightsOfUser(state, user)];
+  const forToken = (token?: TokenRecord) => (token ? rightsForToken(state, principal, token) : []);
+  const { keep = [], to } = request;
+  const handover = [
+    ...keep.flatMap((id) => forToken(state.tokens.get(id))),
+    ...(to === undefined ? [] : rightsForToken(state, principal, { role: 'user', user: to })),
+  ];
+  if (request.type === 'revokeToken')
+    return [...forToken(findTokenOrSuccessor(state, request.id)), ...handover];
+  // The roles of a user who is not declared here are unknown.
+  if (!state.resource('User', request.name) && hasIssued(state, request.name))
+    return [{ permissions: PERMISSIONS, namespaces: null }];
+  return [...rightsOfUser(state, request.name), ...handover];
+}
+
+function hasIssued({ tokens }: OrchestratorState, user: string): boolean {
+  return descendantsOf(tokens.values(), { user }).length > 0;
 }
 
 function rightsForResource(
@@ -99,9 +91,4 @@ function rightsForResource(
   if (kind === 'RoleBinding')
     return (specs as RoleBindingSpec[]).map((spec) => grantOf(bindingEntryOf(state, name, spec)));
   return kind === 'User' ? rightsOfUser(state, name) : [];
-}
-
-/** Returns all rights of a user, including those that apply only in clusters. */
-function rightsOfUser(state: OrchestratorState, name: string): readonly Rights[] {
-  return accessIndexOf(state).bindingsOf({ name, level: 0 }).map(grantOf);
 }

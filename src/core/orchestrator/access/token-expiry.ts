@@ -4,6 +4,7 @@
  *
  *  - access/expiry-is-final: A token that has expired under a trusted clock stays expired,
  *    whatever the clock shows later.
+ *  - access/lifetime-is-steady: Setting the clock back does not extend the life of a token.
  *  - access/no-lasting-lockout: A clock that jumps years ahead does not end the tokens that it
  *    skips, and no clock ends the last administrator's token for good.
  */
@@ -15,6 +16,12 @@ import type { Command } from '../state/commands.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf } from './access-state.ts';
 import { findRecoveryToken } from './administrators.ts';
+
+/**
+ * An expiry that is this recent is recorded even under a clock that is not trusted yet, as after a
+ * power cut. A clock that is wrong thus ends only the tokens that expire in this one period.
+ */
+const RECENT_MS = 7 * 86_400_000;
 
 export class TokenExpiryDecider implements Decider {
   readonly #context: OrchestratorContext;
@@ -42,13 +49,23 @@ export class TokenExpiryDecider implements Decider {
   #findExpired(): readonly string[] {
     const { clock, nowMs, state } = this.#context;
     const isDue = ({ createdAtMs, expiresAtMs, isExpired }: TokenRecord | UserToken) =>
-      !isExpired && expiresAtMs !== null && clock.hasWitnessed(expiresAtMs, createdAtMs);
+      !isExpired &&
+      expiresAtMs !== null &&
+      nowMs >= expiresAtMs &&
+      (nowMs - expiresAtMs <= RECENT_MS || clock.hasWitnessed(expiresAtMs, createdAtMs));
+    // Only for own tokens, because the clock knows nothing about the timestamps of the parent.
+    const isOverdue = ({ createdAtMs, expiresAtMs, isExpired }: TokenRecord) =>
+      !isExpired &&
+      expiresAtMs !== null &&
+      nowMs < expiresAtMs &&
+      clock.ageOf(createdAtMs) >= expiresAtMs - createdAtMs;
     const ids: string[] = [];
-    for (const token of state.tokens.values()) if (isDue(token)) ids.push(token.id);
+    for (const token of state.tokens.values())
+      if (isDue(token) || isOverdue(token)) ids.push(token.id);
     for (const token of accessIndexOf(state).tokens.values())
       if (token.owner.level > 0 && isDue(token)) ids.push(token.id);
     if (ids.length === 0) return ids;
-    const spared = findRecoveryToken(state, nowMs);
+    const spared = findRecoveryToken(state, nowMs, new Set(ids));
     return ids.filter((id) => id !== spared?.id);
   }
 }

@@ -1,4 +1,4 @@
-/** Creates and revokes the tokens of machines and users. */
+/** Creates the tokens of machines and users. */
 
 import { reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -6,14 +6,22 @@ import { ok } from '../../base/result.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired } from '../../model/token.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
-import type { Changes } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { refuseLastAdministrator } from './administrators.ts';
-import { addRevocation } from './revocations.ts';
+import {
+  addFormerIssuer,
+  followIssuer,
+  isLoginToken,
+  noteTokenChange,
+  passChildrenUp,
+} from './end-tokens.ts';
 
 export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
-  const { id, secretHash, siteKey, role, expiresAtMs, name, user, uses } = request;
+  const { by, id, secretHash, siteKey, role, expiresAtMs, name, user, uses } = request;
   if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id} already exists`);
+  // The issuer's revocation may have entered the log since the API checked the request.
+  const issuer = by && followIssuer(state, by);
+  if (issuer === null || (by?.token !== undefined && !by.isAbove && !state.tokens.has(by.token)))
+    return refuseRequest('token_unknown', '');
   if (user !== undefined && !state.resource('User', user))
     return refuseRequest('not_found', `user ${user}`);
   // The join would be refused too, but by then the token is on a machine far away.
@@ -24,8 +32,9 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
     );
   // Each user has a separate limit, so that users cannot keep machines from joining.
   const max = user === undefined ? limits.tokens : limits.tokensPerUser;
-  if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
-  if (tokensOf(state, user).length >= max)
+  const isFull = tokensOf(state, user).length >= max;
+  const dead = isFull ? findDeadToken(state, user, atMs) : undefined;
+  if (isFull && !dead)
     return refuseRequest(
       'limit_reached',
       `${user ? `user ${user}` : 'an orchestrator'} can have at most ${max} tokens`,
@@ -35,26 +44,12 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
     ...token,
     ...(name !== undefined && { name }),
     ...(user !== undefined && { user, siteKey }),
+    ...(issuer && { issuer }),
   });
-  noteChange(state, user, `has the new token ${id}`, changes);
+  if (dead) dropToken(state, dead);
+  noteTokenChange(state, user, `has the new token ${id}`, changes);
   return ok({ effect: 'created', name: id });
 };
-
-export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }, changes, atMs) => {
-  const token = state.tokens.get(id);
-  if (!token) return refuseRequest('not_found', `token ${id}`);
-  const refusal = refuseLastAdministrator(state, { token: id }, atMs);
-  if (refusal) return refusal;
-  state.tokens.delete(id);
-  if (isLoginToken(token) || token.role === 'enrol') addRevocation(state, id);
-  noteChange(state, token.user, `no longer has token ${id}`, changes);
-  return ok({ effect: 'deleted', name: id });
-};
-
-/** Whether the token is for the API. All other tokens let machines join. */
-export function isLoginToken({ role }: TokenRecord): boolean {
-  return role === 'admin' || role === 'viewer' || role === 'user';
-}
 
 export function validTokensOf(state: OrchestratorState, user: string, nowMs: number) {
   return tokensOf(state, user).filter((token) => !hasExpired(token, nowMs));
@@ -64,28 +59,25 @@ function tokensOf(state: OrchestratorState, user: string | undefined): TokenReco
   return [...state.tokens.values()].filter((token) => token.user === user);
 }
 
-function noteChange(
-  state: OrchestratorState,
-  user: string | undefined,
-  message: string,
-  changes: Changes,
-): void {
-  if (user === undefined) return;
-  state.access.changed();
-  changes.changedResources.add(`User/${user}`);
-  changes.event(`user/${user}`, message);
-}
-
 /**
- * Drops an expired or used-up token to make room for a new one. Such tokens are not dropped
- * earlier, because an expired one can be valid again if the clock was ahead, and a child that
- * missed the join response retries with a used-up one (admission/idempotent-retry).
+ * Finds an expired or used-up token that can make room for a new one. Such tokens are not
+ * dropped earlier, because an expired one can be valid again if the clock was ahead, and a child
+ * that missed the join response retries with a used-up one (admission/idempotent-retry).
  */
-function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {
+function findDeadToken(state: OrchestratorState, user: string | undefined, atMs: number) {
   const endOf = ({ createdAtMs, expiresAtMs, usesLeft }: TokenRecord) =>
     usesLeft === 0 ? createdAtMs : (expiresAtMs ?? 0);
   const [first] = tokensOf(state, user)
     .filter((token) => hasExpired(token, atMs) || token.usesLeft === 0)
     .sort((a, b) => endOf(a) - endOf(b));
-  if (first) state.tokens.delete(first.id);
+  return first;
+}
+
+/** Unlike a revocation, this ends no other token (access/ends-with-issuer). */
+function dropToken(state: OrchestratorState, token: TokenRecord): void {
+  passChildrenUp(state, token);
+  state.tokens.delete(token.id);
+  const heir = token.issuer?.token;
+  if (heir !== undefined && isLoginToken(token))
+    addFormerIssuer(state, { kind: 'token', name: token.id, heir });
 }

@@ -1,9 +1,13 @@
 /** The requests about children, replicas and tokens. */
 
 import { revokeSite } from '../../../services/sites/core/revoke-site.ts';
+import { revokeUser } from '../../kinds/user/rules.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
-import type { ClientRequest } from '../../model/requests.ts';
-import { createToken, revokeToken } from '../access/token-requests.ts';
+import type { ClientRequest, RevocationRequest } from '../../model/requests.ts';
+import { describeIssuer } from '../../model/views/describe-token.ts';
+import { applyRevocation } from '../access/revoke.ts';
+import { createToken } from '../access/token-requests.ts';
+import { tokenView } from '../access/token-views.ts';
 import {
   cordonChild,
   drainChild,
@@ -15,6 +19,7 @@ import {
   setReportInterval,
 } from '../children/child-requests.ts';
 import { moveReplica, registerReplica, setReplicaRole } from '../state/apply-replicas.ts';
+import type { OrchestratorState } from '../state/state.ts';
 import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
 import { needsSystemWrite, notAudited } from './definition.ts';
 
@@ -148,12 +153,34 @@ export const MEMBERSHIP_REQUESTS = {
   revokeToken: {
     since: 1,
     needs: dependsOnToken,
-    audit: ({ id }) => ({ action: 'revoke', subject: `token/${id}` }),
+    audit: (request) => auditRevocation(request, 'revoke', `token/${request.id}`),
     quota: null,
     createsIn: null,
-    apply: revokeToken,
+    apply: applyRevocation,
+  },
+  revokeUser: {
+    since: 1,
+    needs: () => [['users.write']],
+    audit: (request) => auditRevocation(request, 'delete', `user/${request.name}`),
+    quota: null,
+    createsIn: null,
+    apply: revokeUser,
   },
 } satisfies Partial<RequestDefinitions<ClientRequest>>;
+
+/** Lists the tokens that have ended or changed their issuer. Entries of 0.1.0 have no `by`. */
+function auditRevocation(
+  request: RevocationRequest,
+  action: string,
+  subject: string,
+): AuditedAction {
+  const read = ({ tokens }: OrchestratorState) => ({
+    tokens: Object.fromEntries(
+      tokens.values().map((token) => [token.id, `issuer: ${describeIssuer(tokenView(token))}`]),
+    ),
+  });
+  return request.by ? { action, subject, read } : { action, subject };
+}
 
 /**
  * Builds the audit action for a request about a child. The subject is `node/NAME` even for a

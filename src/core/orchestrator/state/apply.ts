@@ -25,6 +25,7 @@ import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import { followIssuersAbove } from '../access/end-tokens.ts';
 import { refuseBeyondRights } from '../access/sender-rights.ts';
 import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
@@ -138,6 +139,7 @@ export function applyCommand(
       return;
     case 'parentAccess':
       state.access.applyOrders(command);
+      followIssuersAbove(state, changes);
       return;
     case 'parentUrls':
       state.parentUrls = command.urls;
@@ -246,7 +248,8 @@ function answerOnce(
 
 function shorten(answer: RequestResult): RequestResult {
   if (!answer.ok) return refused(shortenRefusal(answer.error));
-  const { results } = answer.value;
+  const { effect, name, results, revocation } = answer.value;
+  if (revocation) return ok({ effect, name });
   return results ? ok({ ...answer.value, results: results.map(shorten) }) : answer;
 }
 

@@ -32,7 +32,7 @@ import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import { namespaceOfService } from '../../base/parent-key.ts';
 import type { AccessEntry } from '../../model/access.ts';
-import type { TokenRecord } from '../../model/messages/membership.ts';
+import type { FormerIssuer, TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/messages/publication.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
@@ -102,6 +102,7 @@ interface StoredState {
   instances: InstanceRecord[];
   children: ChildState[];
   tokens: TokenRecord[];
+  formerIssuers?: readonly FormerIssuer[] | undefined;
   revocations?: readonly string[];
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
@@ -151,6 +152,7 @@ export class OrchestratorState {
   /** The names of removed sites and regions, oldest first (values/names-need-tokens). */
   removedSites: StoredState['removedSites'];
   readonly tokens = new Map<string, TokenRecord>();
+  formerIssuers: StoredState['formerIssuers'];
   /** Oldest first (revocations.ts). */
   revocations: readonly string[] = [];
   /**
@@ -472,6 +474,7 @@ export class OrchestratorState {
       instances: [...this.instances.values()],
       children: [...this.children.values()],
       tokens: [...this.tokens.values()],
+      formerIssuers: this.formerIssuers,
       removedSites: this.removedSites,
       revocations: this.revocations,
       replicas: [...this.replicas.values()],
@@ -521,6 +524,7 @@ export class OrchestratorState {
     }
     for (const member of stored.children) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
+    this.formerIssuers = stored.formerIssuers;
     this.removedSites = stored.removedSites;
     this.revocations = stored.revocations ?? [];
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);

@@ -13,7 +13,6 @@ import {
   explainDisplaced,
 } from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
-import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -22,9 +21,8 @@ import type { InstanceState } from '../../model/instance-state.ts';
 import type { ChildKind } from '../../model/messages/membership.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
-import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
+import type { ChildView, InstanceView, RefusalView } from '../../model/views/views.ts';
 import { summariseRefusals } from '../../placement/explain.ts';
-import { accessIndexOf } from '../access/access-state.ts';
 import { isSilent, lostAfterMs, offlineForMs } from '../children/failure-detection.ts';
 import { dropGraceMs } from '../children/flaky-links.ts';
 import { summaryOf } from '../children/node-labels.ts';
@@ -338,28 +336,3 @@ export function childState(
  * value, although each service has its own `lostAfter`.
  */
 const SHOWN_LOST_AFTER_MS = 60_000;
-
-/** Returns the views of all tokens, including those of users declared above this orchestrator. */
-export function tokenViews(state: OrchestratorState): TokenView[] {
-  const withoutUser = [...state.tokens.values()]
-    .filter(({ user }) => user === undefined)
-    .map(({ id, role, name, createdAtMs, expiresAtMs, usesLeft }) => ({
-      id,
-      role,
-      ...(name !== undefined && { name }),
-      createdAtMs,
-      expiresAtMs,
-      usesLeft,
-    }));
-  const ofUsers = [...accessIndexOf(state).tokens.values()].map(
-    ({ createdAtMs, expiresAtMs, id, owner }): TokenView => ({
-      id,
-      role: 'user',
-      user: nameOfUser(owner),
-      createdAtMs,
-      expiresAtMs,
-      usesLeft: null,
-    }),
-  );
-  return [...withoutUser, ...ofUsers];
-}

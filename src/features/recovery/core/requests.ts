@@ -5,7 +5,8 @@ import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
 import { keyIdOf } from '../../../core/model/messages/membership.ts';
-import { revokeToken } from '../../../core/orchestrator/access/token-requests.ts';
+import { refuseLastAdministrator } from '../../../core/orchestrator/access/administrators.ts';
+import { endToken, passChildrenUp } from '../../../core/orchestrator/access/end-tokens.ts';
 import { removeChild } from '../../../core/orchestrator/children/child-requests.ts';
 import { addChild, subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
@@ -171,7 +172,13 @@ function acceptRestore(
       'the differences have changed; run tendril restore diff again',
     );
   restore.removals = request.removals;
-  for (const id of request.tokens) revokeToken(state, { type: 'revokeToken', id }, changes, atMs);
+  for (const id of request.tokens) {
+    const token = state.tokens.get(id);
+    if (!token || refuseLastAdministrator(state, { tokens: new Set([id]) }, atMs)) continue;
+    // The descendants that had ended with it are listed themselves. The others were handed over.
+    passChildrenUp(state, token);
+    endToken(state, token, changes);
+  }
   for (const { kept, name } of request.members) {
     const member = must(state.children.get(name), `child ${name}`);
     const { isHeld: _, ...record } = member.record;

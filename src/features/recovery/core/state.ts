@@ -1,6 +1,6 @@
 /** The replicated state of backups and restores, and how a backup becomes a restored state. */
 
-import { isLoginToken } from '../../../core/orchestrator/access/token-requests.ts';
+import { isLoginToken } from '../../../core/orchestrator/access/end-tokens.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorBackupSettings, OrchestratorBackupStatus } from './schema.ts';
 

@@ -11,6 +11,7 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { CaHistory } from '../../../core/model/messages/join.ts';
 import { isSiteToken, isTokenOfUser, parseToken } from '../../../core/model/token.ts';
+import { describeRevocation } from '../../../core/model/views/describe-token.ts';
 import { fingerprintOfCa, followRotations, lineageOf } from '../../../formats/pinned-ca.ts';
 
 export function register(group: Command, shell: Shell): void {
@@ -18,9 +19,11 @@ export function register(group: Command, shell: Shell): void {
     .command('rotate')
     .description(
       'Replaces the token that you are using, such as the first admin token, and revokes it. ' +
-        'The new token is saved in the context, or printed if the old one came from elsewhere.',
-    );
-  addExamples(rotate, 'tendril token rotate').action(async () => {
+        'The new token is saved in the context, or printed if the old one came from elsewhere. ' +
+        'It becomes the issuer of the tokens that the old one has created.',
+    )
+    .option('--leaked', 'revoke the tokens that the old one has created, instead of keeping them');
+  addExamples(rotate, 'tendril token rotate').action(async (flags: { leaked?: boolean }) => {
     const target = await chooseTarget(shell, rotate.optsWithGlobals());
     const old = parseToken(target.token);
     if (!old.ok || isSiteToken(target.token) || !isIssuer(target))
@@ -35,8 +38,16 @@ export function register(group: Command, shell: Shell): void {
     });
     if (!(await switchToken(shell, rotate, target, token)))
       shell.stdout.write(printable(`${token}\n`));
-    await withClient(shell, rotate, (client) => client.revokeToken(old.value.id));
-    shell.stderr.write(`token/${old.value.id} revoked; replace it wherever you use it\n`);
+    const { revocation } = await withClient(shell, rotate, (client) =>
+      client.revoke('token', old.value.id, flags.leaked ? {} : { rotate: 'true' }),
+    );
+    const lines = [
+      `token/${old.value.id} revoked; replace it wherever you use it`,
+      ...(revocation ? describeRevocation(revocation) : []),
+    ];
+    shell.stderr.write(printable(`${lines.join('\n  ')}\n`));
+    if (!flags.leaked && (revocation?.kept.length ?? 0) > 1)
+      shell.stderr.write('If you do not recognise one of these tokens, revoke it.\n');
   });
 }
 

@@ -17,7 +17,7 @@ import {
   type PresentedKey,
 } from '../../../core/model/messages/membership.ts';
 import { hasExpired } from '../../../core/model/token.ts';
-import { revokeToken } from '../../../core/orchestrator/access/token-requests.ts';
+import { endToken, passChildrenUp } from '../../../core/orchestrator/access/end-tokens.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
   needsSystemWrite,
@@ -79,15 +79,26 @@ const rotateAuthority: RequestHandler<'rotateAuthority'> = (state, request, chan
     authority.distrusted = generationOf(next.history) - 1;
     authority.cutOffs = (authority.cutOffs ?? 0) + 1;
     // An enrolment token is on cards at the sites, and is their only way back after a removal.
-    for (const [id, token] of [...state.tokens])
+    for (const [id, token] of state.tokens)
       if (token.role === 'enrol') state.tokens.set(id, { ...token, claimsNoSerial: true });
-      else if (id !== keptToken) revokeToken(state, { type: 'revokeToken', id }, changes, atMs);
+      else if (id !== keptToken) {
+        passChildrenUp(state, token);
+        endToken(state, token, changes);
+      }
+    if (kept) adoptTokens(state, kept.id);
     const offline = new Set(next.offline);
     for (const [name, { machines }] of state.children)
       if (offline.has(name) || machines?.unapproved.length) requireApproval(state, name, changes);
   }
   return ok({ effect: 'changed', name: state.name });
 };
+
+/** Makes the one login token that is left the issuer of the enrolment tokens. */
+function adoptTokens({ tokens }: OrchestratorState, heir: string): void {
+  for (const [id, token] of tokens)
+    if (token.issuer && id !== heir)
+      tokens.set(id, { ...token, issuer: { token: heir, users: token.issuer.users } });
+}
 
 function markPending<Member extends MemberKey>(member: Member, generation: number): Member {
   const key = member.publicKeyFingerprint;

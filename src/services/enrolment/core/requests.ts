@@ -1,6 +1,7 @@
 /** The requests that let a waiting machine join. `machine` is the hash of its secret. */
 
 import { ok } from '../../../core/base/result.ts';
+import type { Issuer } from '../../../core/model/messages/membership.ts';
 import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
@@ -34,13 +35,19 @@ interface ApprovedMachine {
   readonly machine: string;
   readonly name: string;
   readonly role: 'cluster' | 'worker' | 'free';
+  readonly by?: Issuer | undefined;
 }
 
 export type EnrolmentRequest =
   | ({ readonly type: 'approveMachine' } & ApprovedMachine)
   | { readonly type: 'referMachine'; readonly machine: string; readonly referral: Referral }
   | { readonly type: 'recordMachine'; readonly child: string; readonly change: MachineChange }
-  | { readonly type: 'claimSerial'; readonly machine: string; readonly serial: string };
+  | {
+      readonly type: 'claimSerial';
+      readonly machine: string;
+      readonly serial: string;
+      readonly by?: Issuer | undefined;
+    };
 
 const common = {
   since: 1,
@@ -96,12 +103,12 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
     ...common,
     needs: needsSystemWrite,
     audit: ({ machine, serial }) => describeAction('claim', machine, { serial }),
-    apply(state, { machine, serial }, changes, atMs) {
+    apply(state, { by, machine, serial }, changes, atMs) {
       const decision = decideEnrolment(state, { machine, serial }, atMs);
       if (!('site' in decision)) return ok({ effect: 'unchanged', name: serial });
       const name = decision.site;
       if (decision.do === 'claim') {
-        const approved = { machine, name, role: 'cluster' } as const;
+        const approved = { machine, name, role: 'cluster', by } as const;
         const outcome = approveMachine(state, approved, changes, atMs, CLAIM_TTL_MS);
         if (outcome.ok) return outcome;
         // The claim is spent anyway, or each poll would repeat this entry.
@@ -119,7 +126,7 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
 
 function approveMachine(
   state: OrchestratorState,
-  { machine, name, role }: ApprovedMachine,
+  { by, machine, name, role }: ApprovedMachine,
   changes: Changes,
   atMs: number,
   ttlMs = APPROVAL_TTL_MS,
@@ -140,7 +147,7 @@ function approveMachine(
     return refuseRequest('name_taken', name);
   if (!isSite && declaredChildNames(state).has(name))
     return refuseRequest('name_reserved', `${name} is declared as a site`);
-  const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs };
+  const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs, by };
   const created = createToken(state, { type: 'createToken', ...terms }, changes, atMs);
   if (!created.ok) return created;
   // An earlier claimant that has not joined yet must not take the name first.

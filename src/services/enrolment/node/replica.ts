@@ -35,7 +35,8 @@ export const enrolmentOnReplica: ReplicaFeature = {
       if (serial !== undefined && 'site' in decide())
         await claims.run(async () => {
           if (!('site' in decide())) return;
-          const outcome = await driver.submit({ type: 'claimSerial', machine, serial });
+          const by = { token: tokenId, users: [] };
+          const outcome = await driver.submit({ type: 'claimSerial', machine, serial, by });
           if (!outcome.ok) reason = new CodedError(outcome.error.code, outcome.error.what).message;
         });
       const decision = decide();

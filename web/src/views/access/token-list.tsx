@@ -1,9 +1,15 @@
 /** The tokens that the user may see, most recently used first. */
 import { formatAge } from '../../../../src/cli/output/age.ts';
-import { wordForUsers } from '../../../../src/core/base/site-word.ts';
+import {
+  describeHolder,
+  describeIssuer,
+  describeRevocation,
+} from '../../../../src/core/model/views/describe-token.ts';
+import type { RevocationResponse } from '../../../../src/core/model/views/revocation.ts';
 import type { TokenView } from '../../../../src/core/model/views/views.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';
 import { revokeToken } from '../../actions/actions.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Page } from '../../components/page.tsx';
 import { PolledTable } from '../../components/polled-table.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -14,6 +20,7 @@ import { may, user } from '../../state/user.ts';
 const COLUMNS: readonly TableColumn<TokenView>[] = [
   { title: 'Token', value: ({ id }) => id },
   { title: 'For', wraps: true, value: describeHolder },
+  { title: 'Issuer', wraps: true, value: describeIssuer, isOptional: true },
   {
     title: 'Uses left',
     width: '6rem',
@@ -43,21 +50,39 @@ const COLUMNS: readonly TableColumn<TokenView>[] = [
         <ActionButton verb="Revoke" subject={token.id} action={revokeToken(token.id)} isDestructive>
           <p>
             This token for {describeHolder(token)} stops working at once, and at an offline site
-            when the site reconnects. Machines that have joined with it remain members.
+            when the site reconnects. So do the tokens that were created with it. Machines that have
+            joined with them remain members.
           </p>
+          <Consequences id={token.id} />
         </ActionButton>
       ),
   },
 ];
 
+function Consequences({ id }: { readonly id: string }) {
+  const { value } = usePolling<RevocationResponse>(`${revokeToken(id).path}/revocation`);
+  const facts = value?.revocation;
+  if (!facts) return null;
+  return (
+    <>
+      <ul>
+        {describeRevocation(facts).map((line) => (
+          <li key={line}>{line}</li>
+        ))}
+      </ul>
+      {facts.ended.length > 0 && (
+        <p>
+          To keep one of these tokens, run the command with <code>--keep ID</code>.
+        </p>
+      )}
+    </>
+  );
+}
+
 function mayRevoke({ role, user: holder }: TokenView): boolean {
   if (may('users.write')) return true;
   if (holder !== undefined) return holder === user.value?.name;
   return role !== 'admin' && role !== 'viewer' && may('nodes.write');
-}
-
-function describeHolder({ name, role, user: holder }: TokenView): string {
-  return [wordForUsers(role), holder ?? name].join(' ').trim();
 }
 
 function describeExpiry({ expiresAtMs }: TokenView): string {
