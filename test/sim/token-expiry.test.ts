@@ -59,15 +59,30 @@ describe('access/expiry-is-final', () => {
   });
 
   it.each([
-    [11, 'valid'],
-    [13, 'token_expired'],
-  ])('after an expiry in a power cut and %i steady hours: %s', async (hours, expected) => {
-    await create('days', 'viewer', 2 * DAY);
-    await reboot(3 * DAY);
-    await runFor(hours * HOUR);
-    await reboot(-3 * DAY);
-    expect(check('days')).toBe(expected);
-  });
+    [3, 0, 'token_expired'],
+    [30, 11, 'valid'],
+    [30, 13, 'token_expired'],
+  ])(
+    'after an expiry in a power cut of %i days and %i steady hours: %s',
+    async (days, hours, expected) => {
+      await create('days', 'viewer', 2 * DAY);
+      await reboot(days * DAY);
+      await runFor(hours * HOUR);
+      await reboot(-days * DAY);
+      expect(check('days')).toBe(expected);
+    },
+  );
+});
+
+it('access/lifetime-is-steady: a token expires although the clock is set back', async () => {
+  await create('long', 'admin', 90 * DAY);
+  await create('days', 'viewer', 2 * DAY);
+  await runFor(DAY);
+  s.root.clock.skewMs -= 30 * DAY;
+  await runFor(DAY - HOUR);
+  expect(check('days')).toBe('valid');
+  await runFor(2 * HOUR);
+  expect(['long', 'days'].map(check)).toEqual(['valid', 'token_expired']);
 });
 
 describe('access/no-lasting-lockout', () => {

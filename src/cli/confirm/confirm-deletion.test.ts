@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { ok } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { CliRig } from '../testing/cli-rig.ts';
 import { childView, NOW_MS, serviceView, tokenView } from '../testing/views.ts';
@@ -50,13 +51,12 @@ it.each([
   expect(rig.backend.submitted).toHaveLength(length);
 });
 
-it('names the tokens that the thief of a revoked one may have created', async () => {
+it('asks a person, but not a script, before other tokens end with a revoked one', async () => {
   const { id } = JSON.parse((await rig.run('token create --role admin -o json')).stdout);
-  rig.backend.stagedTokens.push(
-    ...['older', id, 'newer'].map((one, at) =>
-      tokenView({ id: one, role: 'admin', createdAtMs: at }),
-    ),
-    tokenView({ id: 'other', role: 'user', user: 'ada' }),
-  );
-  expect((await rig.run(`token revoke ${id}`)).stderr).toMatch(/newer tokens: newer\n$/);
+  const revocation = { ended: [tokenView({ id: 'child' })], kept: [], members: [] };
+  rig.backend.previewRevocation = () => ok({ effect: 'deleted', name: id, revocation });
+  const declined = await rig.run(`token revoke ${id}`, { terminal: true, stdin: 'n\n' });
+  expect(declined.stderr).toMatch(/token\/child .* ends too/);
+  expect(rig.backend.submitted).toHaveLength(1);
+  expect((await rig.run(`token revoke ${id}`)).stdout).toBe(`token/${id} revoked\n`);
 });

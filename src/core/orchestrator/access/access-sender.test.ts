@@ -64,7 +64,9 @@ test('they reach each level, stay in its snapshot, and a revocation follows', ()
 
   root.request({ type: 'revokeToken', id: 'alice' });
   for (const deliver of links)
-    expect(deliver()).toMatchObject([{ access: { all: false, set: [{ name: 'alice' }] } }]);
+    expect(deliver()).toMatchObject([
+      { access: { all: false, set: [{ name: 'alice' }, { type: 'former' }] } },
+    ]);
   expect(tokensAt(munich)).toEqual([]);
 });
 
@@ -78,7 +80,7 @@ test('a cluster gets all users again only if it has missed a change', () => {
   root.request(remove('User', 'alice')); // lost with the link
   expect(tokensAt(region)).toEqual(['alice']);
   connect(root, 'region', region)();
-  expect(region.core.state.access.inherited).toEqual([]);
+  expect(region.core.state.access.inherited.map(({ type }) => type)).toEqual(['former', 'former']);
 });
 
 test('an entry that commits after the next hello ends that session', () => {
@@ -164,4 +166,37 @@ test('an expiry that both ends have recorded is not sent again', () => {
   connect(root, 'region', region)();
   for (const one of [root, region]) one.pass(1_000);
   expect(connect(root, 'region', region)()).toEqual([]);
+});
+
+test('access/ends-with-issuer: a token at a site follows its issuer above, also if offline', () => {
+  const issue = (id: string, token: string, name: string) =>
+    munich.request({
+      ...putToken(id, 'admin'),
+      by: { token, isAbove: true, users: [{ name, level: 2 }] },
+    });
+  const reconnect = () => {
+    connect(root, 'region', region)();
+    connect(region, 'munich', munich)();
+    return [...munich.core.state.tokens.keys()].filter((id) => id !== 't');
+  };
+  issue('one', 'alice', 'alice');
+  issue('two', 'long-gone', 'bob');
+  munich.request({ ...putToken('three', 'viewer'), by: { token: 'one', users: [] } });
+  root.request({ ...putToken('next', 'user', 'alice'), by: { token: 'alice', users: [] } });
+  const by = { token: 'next', users: [] };
+  root.request({ type: 'revokeToken', id: 'alice', isRotation: true, by });
+  expect(reconnect()).toEqual(['one', 'two', 'three']);
+  root.request({ type: 'revokeToken', id: 'next' });
+  expect(reconnect()).toEqual(['two']);
+  expect(issue('late', 'alice', 'alice')).toMatchObject({ error: { code: 'token_unknown' } });
+  root.request(remove('User', 'bob'));
+  expect(reconnect()).toEqual([]);
+});
+
+test('a cluster of the first protocol version gets no former issuers', () => {
+  root.request({ type: 'revokeToken', id: 'bob' });
+  const typesFor = (child: TestOrchestrator) =>
+    connect(root, 'region', child)().flatMap(({ access }) => access?.set.map(({ type }) => type));
+  expect(typesFor(new TestOrchestrator({ protocol: 1 }))).toEqual(['user', 'binding']);
+  expect(typesFor(region)).toEqual(['user', 'binding', 'former']);
 });
