@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
+// 81b888e6615a1686c634f1dcc7b733690053ed2c072cc226ba87958e68a3594d
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -75,7 +75,10 @@ export interface paths {
      * @description A user: people and programs that use the API with their own tokens.
      */
     put: operations["putUser"];
-    /** Deletes a user */
+    /**
+     * Deletes a user
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
     delete: operations["deleteUser"];
   };
   "/v1/roles": {
@@ -585,8 +588,25 @@ export interface paths {
     post: operations["createToken"];
   };
   "/v1/tokens/{id}": {
-    /** Revokes a token; machines that have joined with it remain members */
+    /**
+     * Revokes a token
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
     delete: operations["revokeToken"];
+  };
+  "/v1/tokens/{id}/revocation": {
+    /**
+     * Lists what would end with a token
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
+    get: operations["previewTokenRevocation"];
+  };
+  "/v1/users/{name}/revocation": {
+    /**
+     * Lists what would end with a user
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
+    get: operations["previewUserDeletion"];
   };
   "/v1/whoami": {
     /** Returns the name, the roles and the permissions of the caller */
@@ -4330,6 +4350,10 @@ export interface components {
       role: "worker" | "free" | "cluster" | "enrol" | "voter" | "learner" | "admin" | "viewer" | "user";
       user?: string;
       name?: string;
+      issuer?: {
+        token?: string;
+        users: string[];
+      } | null;
       lastUses?: {
         address: string;
         atMs: number;
@@ -9949,9 +9973,12 @@ export interface operations {
   };
   deleteUser: {
     parameters: {
-      query?: never;
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+      };
       path: {
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
       };
     };
@@ -9959,7 +9986,19 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Outcome"];
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
         };
       };
       default: {
@@ -13759,7 +13798,12 @@ export interface operations {
   };
   revokeToken: {
     parameters: {
-      query?: never;
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+        rotate?: "true";
+      };
       path: {
         id: string;
       };
@@ -13768,7 +13812,94 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Outcome"];
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  previewTokenRevocation: {
+    parameters: {
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+        rotate?: "true";
+      };
+      path: {
+        id: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  previewUserDeletion: {
+    parameters: {
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+      };
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
         };
       };
       default: {
@@ -17821,6 +17952,11 @@ export interface operations {
                     };
                     imageKeys?: string[];
                   };
+                } | {
+                  type: "former";
+                  level: number;
+                  name: string;
+                  heir?: string;
                 })[];
                 unset: string[];
               };

@@ -127,14 +127,20 @@ describe('tables', () => {
 
   it('of tokens and events', async () => {
     rig.backend.stagedTokens.push(
-      tokenView(),
-      tokenView({ id: 'old', role: 'admin', usesLeft: null, expiresAtMs: NOW_MS - 1 }),
+      tokenView({ issuer: { token: 'old', users: [] } }),
+      tokenView({
+        id: 'old',
+        issuer: null,
+        role: 'admin',
+        usesLeft: null,
+        expiresAtMs: NOW_MS - 1,
+      }),
     );
     expect(await ok('token list')).toBe(
       [
-        'ID     ROLE     USER   USES LEFT   EXPIRES   LAST USED   FROM',
-        'k3jq   worker   -      1           in 59m    -           -',
-        'old    admin    -      any         expired   -           -',
+        'ID     ROLE     USER   ISSUER         USES LEFT   EXPIRES   LAST USED   FROM',
+        'k3jq   worker   -      token old      1           in 59m    -           -',
+        'old    admin    -      not recorded   any         expired   -           -',
         '',
       ].join('\n'),
     );
@@ -436,7 +442,7 @@ describe('changes', () => {
       { type: 'drainChild', child: 'garching', draining: true },
       { type: 'removeChild', child: 'n1' },
       { type: 'deleteService', name: 'web' },
-      { type: 'revokeToken', id: 'k3jq' },
+      { type: 'revokeToken', id: 'k3jq', by: expect.any(Object) },
     ]);
   });
 

@@ -332,6 +332,8 @@ const SYSTEM_ROWS = [
     row('POST /v1/tokens', ADMIN, { body: { role } }),
   ),
   row('DELETE /v1/tokens/:id', USERS),
+  row('GET /v1/tokens/:id/revocation', USERS),
+  row('GET /v1/users/:name/revocation', ADMIN),
   row('GET /v1/tokens', USERS),
   row('GET /v1/whoami', USERS),
   row('GET /v1/status', USERS),

@@ -81,7 +81,7 @@ export class AccessSender {
 }
 
 /** A cluster of the first protocol version records no issuers, and would refuse their entries. */
-function readableBy({ protocol }: ObservedChild, entries: Entries): Entries {
+export function readableBy({ protocol }: { readonly protocol: number }, entries: Entries): Entries {
   if (protocol > FIRST_PROTOCOL_VERSION) return entries;
   return entries.filter(({ type }) => type !== 'former');
 }

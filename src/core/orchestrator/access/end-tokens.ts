@@ -15,6 +15,11 @@ export function isLoginToken({ role }: TokenRecord): boolean {
   return role === 'admin' || role === 'viewer' || role === 'user';
 }
 
+/** Whether the token can create tokens through the API, here or at a site. */
+export function canIssue({ role }: TokenRecord): boolean {
+  return role === 'admin' || role === 'user';
+}
+
 /** Revokes one token. The caller ends its children too, or gives them another issuer. */
 export function endToken(
   state: OrchestratorState,
@@ -25,7 +30,7 @@ export function endToken(
   const { id, role, user } = token;
   state.tokens.delete(id);
   if (isLoginToken(token) || role === 'enrol') addRevocation(state, id);
-  if (isLoginToken(token)) addFormerIssuer(state, { kind: 'token', name: id, ...fate });
+  if (canIssue(token)) addFormerIssuer(state, { kind: 'token', name: id, ...fate });
   noteTokenChange(state, user, `no longer has token ${id}`, changes);
 }
 

@@ -269,7 +269,7 @@ test('a token without an issuer ends only by its own revocation', () => {
 
 test('only the latest former issuers are remembered', () => {
   for (let number = 0; number <= limits.formerIssuers; number++) {
-    issue('first', `t${number}`, 'viewer');
+    issue('first', `t${number}`, 'admin');
     revoke('first', `t${number}`);
   }
   expect(state.formerIssuers).toHaveLength(limits.formerIssuers);

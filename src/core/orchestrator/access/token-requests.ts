@@ -9,8 +9,8 @@ import { type RequestHandler, refuseRequest } from '../requests/request-handler.
 import type { OrchestratorState } from '../state/state.ts';
 import {
   addFormerIssuer,
+  canIssue,
   followIssuer,
-  isLoginToken,
   noteTokenChange,
   passChildrenUp,
 } from './end-tokens.ts';
@@ -78,6 +78,6 @@ function dropToken(state: OrchestratorState, token: TokenRecord): void {
   passChildrenUp(state, token);
   state.tokens.delete(token.id);
   const heir = token.issuer?.token;
-  if (heir !== undefined && isLoginToken(token))
+  if (heir !== undefined && canIssue(token))
     addFormerIssuer(state, { kind: 'token', name: token.id, heir });
 }

@@ -7,7 +7,7 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import type { KeptSettings } from '../../../core/model/messages/inventory.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
-import { digestOfEntries } from '../../../core/orchestrator/access/access-sender.ts';
+import { digestOfEntries, readableBy } from '../../../core/orchestrator/access/access-sender.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import { imageRetentionOf } from '../../../core/orchestrator/children/cleanup.ts';
 import { wantedContents } from '../../../core/orchestrator/children/node-contents.ts';
@@ -92,7 +92,8 @@ export function storedSettingsOf(state: OrchestratorState): KeptSettings {
 }
 
 function compareAccess({ context: { state }, inventory, member }: ComparedChild): string[] {
-  const wanted = digestOfEntries(state, accessIndexOf(state).entriesFor(member.record.name));
+  const entries = accessIndexOf(state).entriesFor(member.record.name);
+  const wanted = digestOfEntries(state, readableBy(inventory.hello, entries));
   const isSame = member.record.kind === 'node' || wanted === inventory.hello.access;
   return isSame ? [] : ['users, their tokens or their roles change'];
 }
