@@ -89,10 +89,10 @@ function revocationRoutes(api: Api): void {
   };
   const errors = ['not_found', 'conflict', 'last_administrator'] as const;
   for (const isDryRun of [false, true]) {
-    const [method, suffix] = isDryRun ? ['GET', '/revocation'] : ['DELETE', ''];
+    const method = isDryRun ? 'GET' : 'DELETE';
     api.route({
       method,
-      url: `/v1/tokens/:id${suffix}`,
+      url: isDryRun ? '/v1/tokens/:id/revocation' : '/v1/tokens/:id',
       schema: {
         ...common,
         operationId: isDryRun ? 'previewTokenRevocation' : 'revokeToken',
@@ -115,7 +115,7 @@ function revocationRoutes(api: Api): void {
     });
     api.route({
       method,
-      url: `/v1/users/:name${suffix}`,
+      url: isDryRun ? '/v1/users/:name/revocation' : '/v1/users/:name',
       schema: {
         ...common,
         operationId: isDryRun ? 'previewUserDeletion' : 'deleteUser',

@@ -51,7 +51,7 @@ function planRevocation(
     : handOver(state, atRisk, request);
   if (!handed.ok) return handed;
   const kept = new Map([...handed.value, ...spared].map((token) => [token.id, token]));
-  const ended = listEnded(state.tokens.values().map((token) => kept.get(token.id) ?? token));
+  const ended = listEnded([...state.tokens.values()].map((token) => kept.get(token.id) ?? token));
   const ids = new Set(ended.map(({ id }) => id));
   const lost = [...kept.keys()].find((id) => ids.has(id));
   if (lost !== undefined)
@@ -114,7 +114,7 @@ function findSubject(
     // A user of OpenID Connect is known here only as an issuer.
     const isKnown =
       state.resource('User', request.name) ||
-      state.tokens.values().some((token) => isChildOf(token, user));
+      descendantsOf(state.tokens.values(), user).length > 0;
     return isKnown ? ok(user) : refuseRequest('not_found', `user ${request.name}`);
   }
   const id = findTokenOrSuccessor(state, request.id)?.id;

@@ -19,7 +19,7 @@ export function tokenViews(state: OrchestratorState): TokenView[] {
         usesLeft: null,
       }),
     );
-  return [...state.tokens.values().map(tokenView), ...above];
+  return [...Array.from(state.tokens.values(), tokenView), ...above];
 }
 
 export function tokenView(record: TokenRecord): TokenView {

@@ -176,7 +176,7 @@ function auditRevocation(
 ): AuditedAction {
   const read = ({ tokens }: OrchestratorState) => ({
     tokens: Object.fromEntries(
-      tokens.values().map((token) => [token.id, `issuer: ${describeIssuer(tokenView(token))}`]),
+      [...tokens].map(([id, token]) => [id, `issuer: ${describeIssuer(tokenView(token))}`]),
     ),
   });
   return request.by ? { action, subject, read } : { action, subject };
