@@ -113,8 +113,7 @@ function findSubject(
     const user = { user: request.name };
     // A user of OpenID Connect is known here only as an issuer.
     const isKnown =
-      state.resource('User', request.name) ||
-      descendantsOf(state.tokens.values(), user).length > 0;
+      state.resource('User', request.name) || descendantsOf(state.tokens.values(), user).length > 0;
     return isKnown ? ok(user) : refuseRequest('not_found', `user ${request.name}`);
   }
   const id = findTokenOrSuccessor(state, request.id)?.id;
