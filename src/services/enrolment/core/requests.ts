@@ -2,6 +2,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
+import type { Issuer } from '../../../core/model/messages/membership.ts';
 import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
@@ -35,6 +36,7 @@ interface ApprovedMachine {
   readonly machine: string;
   readonly name: string;
   readonly role: 'cluster' | 'worker' | 'free';
+  readonly by?: Issuer | undefined;
 }
 
 /** Absent in entries of protocol 1, and if the machine has waited at another orchestrator. */
@@ -54,6 +56,7 @@ export type EnrolmentRequest =
       readonly type: 'claimSerial';
       readonly machine: string;
       readonly serial: string;
+      readonly by?: Issuer | undefined;
     } & EnrolledWith);
 
 const common = {
@@ -110,12 +113,12 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
     ...common,
     needs: needsSystemWrite,
     audit: ({ machine, serial }) => describeAction('claim', machine, { serial }),
-    apply(state, { machine, serial, tokenId }, changes, atMs) {
+    apply(state, { by, machine, serial, tokenId }, changes, atMs) {
       const decision = decideEnrolment(state, { machine, serial, tokenId }, atMs);
       if (!('site' in decision)) return ok({ effect: 'unchanged', name: serial });
       const name = decision.site;
       if (decision.do === 'claim') {
-        const approved = { machine, name, role: 'cluster', tokenId } as const;
+        const approved = { machine, name, role: 'cluster', by, tokenId } as const;
         const outcome = approveMachine(state, approved, changes, atMs, true);
         if (outcome.ok) return outcome;
         // The claim is spent anyway, or each poll would repeat this entry.
@@ -133,7 +136,7 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
 
 function approveMachine(
   state: OrchestratorState,
-  { machine, name, role, tokenId }: ApprovedMachine & EnrolledWith,
+  { by, machine, name, role, tokenId }: ApprovedMachine & EnrolledWith,
   changes: Changes,
   atMs: number,
   isBySerial = false,
@@ -156,7 +159,7 @@ function approveMachine(
     return refuseRequest('name_taken', name);
   if (!isSite && declaredChildNames(state).has(name))
     return refuseRequest('name_reserved', `${name} is declared as a site`);
-  const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs };
+  const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs, by };
   const created = createToken(state, { type: 'createToken', ...terms }, changes, atMs);
   if (!created.ok) return created;
   if (enrolment) state.tokens.set(id, { ...must(state.tokens.get(id), 'a token'), enrolment });

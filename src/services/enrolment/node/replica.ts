@@ -35,7 +35,8 @@ export const enrolmentOnReplica: ReplicaFeature = {
       if (serial !== undefined && 'site' in decide())
         await claims.run(async () => {
           if (!('site' in decide())) return;
-          const outcome = await driver.submit({ type: 'claimSerial', machine, serial, tokenId });
+          const by = { token: tokenId, users: [] };
+          const outcome = await driver.submit({ type: 'claimSerial', machine, serial, tokenId, by });
           if (!outcome.ok) reason = new CodedError(outcome.error.code, outcome.error.what).message;
         });
       const decision = decide();
