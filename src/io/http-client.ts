@@ -16,7 +16,7 @@ import {
   request as httpsRequest,
   type RequestOptions,
 } from 'node:https';
-import type { Socket, TcpNetConnectOpts } from 'node:net';
+import type { LookupFunction, Socket, TcpNetConnectOpts } from 'node:net';
 import { type Duplex, finished, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { ByteCollector } from '../formats/byte-collector.ts';
@@ -47,6 +47,8 @@ export interface HttpRequest {
    * `http:` URL. Probes of instances must not leave the machine. `HTTPS_PROXY` always applies.
    */
   readonly isExternal?: boolean | undefined;
+  /** Resolves the name of the server instead of the system. It may return several addresses. */
+  readonly lookup?: LookupFunction | undefined;
   readonly tls?: ConnectionOptions | undefined;
   /** A connection pool from `createAgent`. By default, each request opens its own connection. */
   readonly agent?: Agent | undefined;
@@ -209,6 +211,7 @@ function openRequest(request: HttpRequest): ClientRequest {
     maxHeaderSize: request.maxHeaderBytes,
   };
   if (path !== undefined) options.path = path;
+  if (request.lookup) options.lookup = request.lookup;
   if ('connection' in to) return httpRequest({ ...options, createConnection: () => to.connection });
   const isSecure = to instanceof URL && to.protocol === 'https:';
   options.agent = request.agent ?? createAgent(isSecure ? 'https:' : 'http:');

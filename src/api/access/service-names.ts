@@ -2,7 +2,8 @@
  * A service has the same name at every level, although a site stores the services of its parent
  * under keys that no user can declare. Routes convert names to keys here, before any permission is
  * checked, because the scope of a service follows from its key. Views get their names here last,
- * after they have been filtered. A key is shown only if a nearer service has taken the name.
+ * after they have been filtered. A key is shown only if a nearer service has taken the name. All
+ * views of services and applications leave through here, so their environments are hidden here too.
  */
 
 import type { Principal } from '../../core/access/principal.ts';
@@ -21,6 +22,7 @@ import type {
 import { applicationKind } from '../../services/applications/core/kind.ts';
 import type { ApplicationView } from '../../services/applications/core/view-schema.ts';
 import type { Backend } from '../backend.ts';
+import { visibleApplication, visibleService } from './environments.ts';
 import { seesService } from './visibility.ts';
 
 type NamedServices = Pick<
@@ -78,10 +80,12 @@ export class ServiceNames extends LevelNames {
   /** Applications reach sites with their services, so their names follow the same rules. */
   readonly applications: LevelNames;
   readonly #backend: NamedServices;
+  readonly #principal: Principal;
 
   constructor(backend: NamedServices, principal: Principal) {
     super('service', principal, (name) => backend.serviceKeys(name));
     this.#backend = backend;
+    this.#principal = principal;
     this.applications = new LevelNames('application', principal, (name) =>
       backend.applicationKeys(name),
     );
@@ -101,9 +105,11 @@ export class ServiceNames extends LevelNames {
   }
 
   showResource(singular: string, view: ResourceView): ResourceView {
-    if (singular !== applicationKind.singular || splitServiceKey(view.name).level === 0)
-      return view;
-    const { name, reason, services } = view as ApplicationView; // the kind has this view
+    if (singular !== applicationKind.singular) return view;
+    // The cast is safe, because the kind has this view.
+    const visible = visibleApplication(this.#principal, view as ApplicationView);
+    const { name, reason, services } = visible;
+    if (splitServiceKey(name).level === 0) return visible;
     const names = {
       name: this.applications.nameOf(name),
       reason: this.showText(reason),
@@ -113,10 +119,11 @@ export class ServiceNames extends LevelNames {
         reason: this.showText(one.reason),
       })),
     };
-    return { ...view, ...names };
+    return { ...visible, ...names };
   }
 
-  showService(view: ServiceView): ServiceView {
+  showService(unfiltered: ServiceView): ServiceView {
+    const view = visibleService(this.#principal, unfiltered.name, unfiltered);
     const { level } = splitServiceKey(view.name);
     if (level === 0) return view;
     const application = view.application && this.applications.nameOf(view.application);
@@ -156,7 +163,8 @@ export class ServiceNames extends LevelNames {
       if (change.kind !== 'service') return [change];
       const { level, name } = splitServiceKey(change.name);
       const before = known.get(name);
-      if (before === undefined && level === 0) return [change];
+      if (before === undefined && level === 0)
+        return [{ ...change, view: change.view && this.showService(change.view) }];
       const now = this.keysOf(name);
       if (now.some((key) => key !== name)) known.set(name, now);
       else known.delete(name);

@@ -43,6 +43,7 @@ import { partsOf } from '../../services/applications/core/member-requests.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
+import { visiblePreview, visibleService } from './environments.ts';
 import { formatActions, listForwardedActions } from './forwarded-actions.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
@@ -204,7 +205,10 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   preview(kind: ResourceKind, declaration: Declaration) {
-    return this.#reading(kind, declaration.name).preview(kind, declaration);
+    const { name } = declaration;
+    const backend = this.#reading(kind, name);
+    const shown = { name, spec: backend.preview(kind, declaration) };
+    return visiblePreview(this.principal, kind, shown, () => backend.resource(kind, name));
   }
 
   services() {
@@ -220,7 +224,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   versions(service: string) {
-    return this.#readingService(service).versions(service);
+    const versions = this.#readingService(service).versions(service);
+    return versions?.map((view) => visibleService(this.principal, service, view)) ?? null;
   }
 
   usersOf(service: string) {

@@ -1,4 +1,5 @@
 /** The resources of one request, as one change that is previewed or applied. */
+import { seesEnvironment } from '../../api/access/environments.ts';
 import type { UserBackend } from '../../api/access/user-backend.ts';
 import { errorBody, refusalError } from '../../api/errors.ts';
 import type { ApplyResponse, ApplyResult } from '../../api/schemas.ts';
@@ -89,7 +90,10 @@ export class ResourceFile {
     const beforePart: ChangeQuery['beforePart'] = (at, context, before) => {
       for (const resource of this.#groups[at] ?? []) {
         const [kind, own] = [kindOf(resource), must(this.#declarations.get(resource), 'a spec')];
-        const mayRead = this.#backend.may('configs.read', scopeOfName(own.name));
+        // What a rollback has restored includes `env`.
+        const mayRead =
+          this.#backend.may('configs.read', scopeOfName(own.name)) &&
+          seesEnvironment(this.#backend.principal, own.name);
         this.#notes.set(resource, {
           warning: kind.warning?.(own, context),
           restored: mayRead ? kind.compareRestored?.(own, before, context.state) : undefined,

@@ -5,6 +5,7 @@ import { checkAutoscale } from '../autoscale.ts';
 import { explainUnfitForWaves } from '../rollouts/policy.ts';
 import { checkMountPoints } from './container.ts';
 import { checkContainerNetworks } from './container-networks.ts';
+import { HIDDEN_ENV } from './private-env.ts';
 import { hasSiteName, PER_SITE } from './publish.ts';
 import { isForEachPlace } from './replica-count.ts';
 import { checkAbilities } from './runtime-abilities.ts';
@@ -53,6 +54,9 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
     const problem = explainMisspelt(text);
     if (problem !== null) refuse([...place], problem);
   }
+  for (const [name, value] of Object.entries(env))
+    if (value === HIDDEN_ENV.same || value === HIDDEN_ENV.changed)
+      refuse(['env', name], 'was hidden from you; enter its value, or apply the Compose file');
   const shared = findSharedFolder(context.value);
   if (shared !== null) refuse(['secrets', shared, 'folder'], 'needs a dedicated folder');
 }

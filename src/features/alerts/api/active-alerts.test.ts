@@ -53,3 +53,14 @@ test.each([
   const response = await sendAs(role, null, `/v1/alerts/${metadata.name}`, manifest);
   expect(response.status).toBe(status);
 });
+
+test.each([
+  ['provider', 403],
+  ['admin', 200],
+] as const)('a %s who lets a webhook reach local addresses gets %i', async (role, status) => {
+  const spec = { metric: 'silent', webhook: 'https://example.org', allowLocal: true };
+  const manifest = { apiVersion: 'tendril/v1', kind: 'Alert', metadata: { name: 'local' }, spec };
+  const dryRun = { method: 'POST', token: VIEWER, body: { resources: [manifest] } } as const;
+  expect((await sendAs(role, null, '/v1/alerts/local', manifest)).status).toBe(status);
+  expect((await call(rig, '/v1/apply?dryRun=true', dryRun)).status).toBe(status);
+});

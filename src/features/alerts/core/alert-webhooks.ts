@@ -15,6 +15,7 @@ import {
 import { alertLimits } from './limits.ts';
 import { type WebhookMessage, webhookMessage } from './messages.ts';
 import type { StoredAlertSpec } from './schema.ts';
+import { allowsLocal } from './webhook.ts';
 
 const PAUSE_MS = 5_000;
 const PAUSE_MAX_MS = 600_000;
@@ -33,6 +34,8 @@ export interface WebhookCall extends Omit<WebhookMessage, 'changes'> {
   readonly upTo: number;
   /** The sealed URL. */
   readonly to: string;
+  /** Whether the call may reach a loopback or link-local address. */
+  readonly allowsLocal: boolean;
 }
 
 export interface WebhookResult extends Pick<WebhookCall, 'alert' | 'upTo'> {
@@ -113,8 +116,8 @@ export class AlertWebhooks {
     calls.isUnderWay = true;
     calls.calledAtMs = nowMs;
     calls.sentUpTo = upTo;
-    const to = spec.webhook.text;
-    this.#context.emitForFeature({ type: 'callWebhook', alert, upTo, to, ...message });
+    const target = { to: spec.webhook.text, allowsLocal: allowsLocal(spec) };
+    this.#context.emitForFeature({ type: 'callWebhook', alert, upTo, ...target, ...message });
   }
 
   #specOf(alert: string): StoredAlertSpec | undefined {

@@ -229,6 +229,18 @@ test.each([
   [{ metric: 'silent', webhook: 'ftp://example.org' }, 'spec.webhook: expected an address'],
   [{ metric: 'silent', webhook: 'http://127.0.0.1\\@example.org/a' }, 'spec.webhook: expected'],
   [{ metric: 'silent', webhook: 'https://example.org/...' }, 'spec.webhook: is incomplete'],
+  ...[
+    ...['127.0.0.2', '2130706433', '0.0.0.0', '169.254.0.7', 'localhost.', 'a.LOCALHOST'],
+    ...['[::1]', '[::]', '[febf::1]', '[::ffff:127.0.0.1]', '[::ffff:a9fe:7]'],
+  ].map((host): [object, string] => [
+    { metric: 'silent', webhook: `http://${host}:9093/a` },
+    'spec.webhook: is a loopback or link-local address',
+  ]),
+  ...['192.168.1.2', '[fd00::1]', '[::ffff:10.0.0.1]', 'notlocalhost'].map(
+    (host): [object, null] => [{ metric: 'silent', webhook: `http://${host}/` }, null],
+  ),
+  [{ metric: 'silent', webhook: 'http://127.0.0.1/', allowLocal: true }, null],
+  [{ metric: 'silent', allowLocal: true }, 'spec.webhook: is missing'],
 ])('a manifest with %j', (spec, problem) => {
   const manifest = {
     apiVersion: 'tendril/v1',
@@ -240,4 +252,24 @@ test.each([
   const [first] = outcome.ok ? [] : outcome.error;
   if (problem === null) expect(outcome.ok).toBe(true);
   else expect(`${first?.field}: ${first?.message}`).toContain(problem);
+});
+
+test('a webhook that 0.1.0 has stored reaches local addresses until it is applied again', () => {
+  const written = { metric: 'silent', for: '30s', webhook: 'https://example.org' };
+  const declaration = { name: 'busy', labels: {}, spec: alertSpecSchema.parse(written) };
+  const sealed = alertKind.seal?.(declaration, READABLE) ?? expect.fail('sealed');
+  const { allowLocal: _, ...spec } = sealed.spec;
+  const callAfterSilence = (name: string, ...reporting: string[]) => {
+    site.pass(MINUTE, ...reporting);
+    return webhookCalls().findLast(({ alert }) => alert === name);
+  };
+  site.request(alertKind.applyRequest({ ...sealed, spec }));
+  expect(callAfterSilence('busy', 'n1', 'n2')).toMatchObject({ allowsLocal: true });
+  expect(view().spec).toEqual({ ...written, allowLocal: true });
+  expect(alertKind.preview?.(sealed, site.core.viewContext(site.nowMs))).toEqual(written);
+  expect(apply({ ...written, allowLocal: true })).toMatchObject({ value: { effect: 'unchanged' } });
+  expect(apply(written)).toMatchObject({ value: { effect: 'changed' } });
+  expect(view().spec).toEqual(written);
+  apply(written, 'other');
+  expect(callAfterSilence('other', 'n1', 'n2')).toMatchObject({ allowsLocal: false });
 });

@@ -1,18 +1,13 @@
 /** Formats alerts for display, in the same notation that users write. */
 import { formatDuration } from '../../../core/base/duration.ts';
 import type { AlertView, StoredAlertSpec } from './schema.ts';
+import { allowsLocal } from './webhook.ts';
 
 const NODES_NAMED = 5;
 export const DEFAULT_WINDOW_MS = 300_000;
 
-export function writtenAlert({
-  above,
-  for: windowMs = DEFAULT_WINDOW_MS,
-  format,
-  metric,
-  select,
-  webhook,
-}: StoredAlertSpec): AlertView['spec'] {
+export function writtenAlert(spec: StoredAlertSpec): AlertView['spec'] {
+  const { above, for: windowMs = DEFAULT_WINDOW_MS, format, metric, select, webhook } = spec;
   return {
     ...(select !== '' && { select }),
     metric,
@@ -20,6 +15,7 @@ export function writtenAlert({
     ...(metric !== 'health' && { for: formatDuration(windowMs) }),
     ...(webhook && { webhook: webhook.shown }),
     ...(format && { format }),
+    ...(allowsLocal(spec) && { allowLocal: true }),
   };
 }
 

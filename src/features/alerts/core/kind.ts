@@ -26,10 +26,11 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
   schema: alertSchema,
   viewSchema: alertViewSchema,
   columns: alertColumns,
-  seal: ({ labels, name, spec: { webhook, ...spec } }, cipher) => ({
+  seal: ({ labels, name, spec: { allowLocal = false, webhook, ...spec } }, cipher) => ({
     name,
     labels,
-    spec: webhook === undefined ? spec : { ...spec, webhook: sealWebhook(webhook, cipher) },
+    spec:
+      webhook === undefined ? spec : { ...spec, allowLocal, webhook: sealWebhook(webhook, cipher) },
   }),
   applyRequest: ({ labels, name, spec }) => ({
     type: 'applyResource',

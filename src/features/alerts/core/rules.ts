@@ -3,6 +3,7 @@
  * afterwards.
  */
 
+import { isAllowed } from '../../../core/access/principal.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { ResourceRules } from '../../../core/kinds/kind.ts';
@@ -10,10 +11,17 @@ import { AlertTable, isHealthAlert, queueProblem } from './alerts.ts';
 import { alertLimits } from './limits.ts';
 import { activeAlertOf } from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
+import { allowsLocal } from './webhook.ts';
 
 const KIND = 'Alert';
 
 export const alertRules: ResourceRules<StoredAlertSpec> = {
+  refuseSender(_state, sender, _name, spec) {
+    if (!spec?.allowLocal || isAllowed(sender, 'system.write')) return null;
+    const what = `${sender.name} lacks the permission system.write, which allowLocal needs`;
+    return { code: 'forbidden', what, details: [] };
+  },
+
   apply(state, { labels, name, spec }, atMs, changes) {
     const present = state.resource(KIND, name);
     const isSame = present && hasSameContents(present.spec as StoredAlertSpec, spec);
@@ -61,8 +69,10 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
  * address yields a different ciphertext each time.
  */
 function hasSameContents(before: StoredAlertSpec, after: StoredAlertSpec): boolean {
-  return (
-    before.webhook?.digest === after.webhook?.digest &&
-    isEqual({ ...before, webhook: undefined }, { ...after, webhook: undefined })
-  );
+  const comparable = (spec: StoredAlertSpec) => ({
+    ...spec,
+    allowLocal: allowsLocal(spec),
+    webhook: spec.webhook?.digest,
+  });
+  return isEqual(comparable(before), comparable(after));
 }

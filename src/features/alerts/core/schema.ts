@@ -4,13 +4,14 @@ import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { parseUrl } from '../../../core/base/urls.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { USED_RESOURCES } from '../../../core/model/messages/node-use.ts';
 import { parseSelector } from '../../../core/model/selector.ts';
 import { percentSchema, quantity } from '../../../core/model/spec/fields.ts';
 import { API_VERSION, nameSchema } from '../../../core/model/spec/service.ts';
 import { alertLimits } from './limits.ts';
-import { HIDDEN_PATH, isWebhookAddress } from './webhook.ts';
+import { HIDDEN_PATH, isLocalHost, isWebhookAddress, LOCAL_PROBLEM } from './webhook.ts';
 
 export const ALERT_METRICS = [...USED_RESOURCES, 'silent', 'health'] as const;
 const formatSchema = z.enum(['json', 'alertmanager', 'teams', 'discord', 'google-chat']);
@@ -45,9 +46,11 @@ export const alertSpecSchema = z
     webhook: z.optional(webhookSchema),
     /** The format that the webhook expects. The default, `json`, adapts to known chat services. */
     format: z.optional(formatSchema),
+    /** Lets the webhook reach loopback and link-local addresses. Needs `system.write`. */
+    allowLocal: z.optional(z.boolean()),
   })
   .check((context) => {
-    const { above, for: windowMs, format, metric, select, webhook } = context.value;
+    const { above, allowLocal, for: windowMs, format, metric, select, webhook } = context.value;
     const isUsage = metric !== 'silent' && metric !== 'health';
     const refuse = (field: string, message: string) =>
       context.issues.push({ code: 'custom', path: [field], message, input: context.value });
@@ -57,8 +60,10 @@ export const alertSpecSchema = z
       refuse('above', 'applies only to cpu, memory and disk; remove it');
     if (isUsage && above === undefined)
       refuse('above', 'is missing; expected a percentage such as 90%');
-    if (webhook === undefined && (metric === 'health' || format !== undefined))
+    if (webhook === undefined && (metric === 'health' || format !== undefined || allowLocal))
       refuse('webhook', 'is missing; expected the URL that receives the alerts');
+    if (!allowLocal && isLocalHost(parseUrl(webhook ?? '')?.hostname ?? ''))
+      refuse('webhook', LOCAL_PROBLEM);
     if (metric === 'health' && select !== '')
       refuse('select', 'does not apply to health; remove it');
     if (metric === 'health' && windowMs !== undefined)
@@ -111,6 +116,7 @@ export const alertViewSchema = z.strictObject({
     for: z.optional(z.string()),
     webhook: z.optional(z.string()),
     format: z.optional(formatSchema),
+    allowLocal: z.optional(z.literal(true)),
   }),
 });
 export type AlertView = z.output<typeof alertViewSchema>;

@@ -55,6 +55,7 @@ test('Alertmanager gets an alert when it is reachable, again after a restart, an
     metric: 'health',
     format: 'alertmanager',
     webhook: `http://${address}/api/v2/alerts`,
+    allowLocal: true,
   };
   const alert = { apiVersion: 'tendril/v1', kind: 'Alert', metadata: { name: 'am' }, spec };
   const applied = await deployment.cliWithInput(JSON.stringify(alert), 'apply', '-f', '-');

@@ -93,8 +93,11 @@ test('each node reports the use of its CPU, memory and disk', async () => {
 test('an alert fires for the selected nodes, and its webhook gets every change', async () => {
   await apply(
     deployment,
-    ['busy', { metric: 'cpu', above: '90%', for: '1m', select: 'site=root-2', webhook }],
-    ['away', { metric: 'silent', for: '5s', webhook }],
+    [
+      'busy',
+      { metric: 'cpu', above: '90%', for: '1m', select: 'site=root-2', webhook, allowLocal: true },
+    ],
+    ['away', { metric: 'silent', for: '5s', webhook, allowLocal: true }],
   );
   // The first answer was a refusal, so it gets the message once more.
   await deployment.until('the webhook has it twice', () => changes('busy').length === 2, 30_000);
@@ -126,7 +129,10 @@ test('with leadership on demand, each replica watches the nodes that are connect
   try {
     for (const name of names.slice(1)) await site.addReplica(name, 'root', 'voter', busy);
     await allPaused(site, names, 3);
-    await apply(site, ['hot', { metric: 'cpu', above: '90%', for: '1m', webhook }]);
+    await apply(site, [
+      'hot',
+      { metric: 'cpu', above: '90%', for: '1m', webhook, allowLocal: true },
+    ]);
     await site.until('it fires for all', () => changes('hot').length === 3, 60_000);
     expect(changes('hot').sort()).toEqual(['n2 firing', 'n3 firing', 'root firing']);
     await allPaused(site, names, 3);

@@ -7,7 +7,7 @@ import { WebhookCaller } from './webhook-caller.ts';
 
 export const alertsOnReplica: ReplicaFeature = {
   create({ clock, core, identity }) {
-    const openWebhook = async () => (await import('./http-webhook.ts')).webhook;
+    const openWebhook = async () => (await import('./http-webhook.ts')).createWebhook();
     const caller = new WebhookCaller({ cipher: () => identity.cipher, clock, openWebhook });
     return {
       api: createAlertApi(() => {

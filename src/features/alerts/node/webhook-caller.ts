@@ -38,7 +38,7 @@ export class WebhookCaller {
     for (const abort of this.#running) abort.abort();
   }
 
-  async #post({ body, parameters, to: sealed }: WebhookCall): Promise<string | null> {
+  async #post({ allowsLocal, body, parameters, to: sealed }: WebhookCall): Promise<string | null> {
     const { cipher, clock, openWebhook } = this.#components;
     const abort = new AbortController();
     const cancelTimer = clock.startTimer(alertLimits.webhookTimeoutMs, () => abort.abort());
@@ -46,7 +46,8 @@ export class WebhookCaller {
     try {
       const address = cipher()?.open(sealed);
       if (address === undefined) return "this replica cannot decrypt the webhook's URL yet";
-      return await (await openWebhook()).post(address, { body, parameters }, abort.signal);
+      const webhook = await openWebhook();
+      return await webhook.post({ address, allowsLocal }, { body, parameters }, abort.signal);
     } catch (error) {
       return error instanceof Error ? error.message : String(error); // of `open`
     } finally {

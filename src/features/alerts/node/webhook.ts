@@ -8,7 +8,7 @@ export interface Webhook {
    * followed, and the response body is not read. When `signal` aborts, the connection is closed.
    */
   post(
-    address: string,
+    target: { readonly address: string; readonly allowsLocal: boolean },
     message: Omit<WebhookMessage, 'changes'>,
     signal: AbortSignal,
   ): Promise<string | null>;

@@ -89,7 +89,8 @@ function addRestore(group: Command, shell: Shell): void {
     .argument(...NAME)
     .argument(...SNAPSHOT)
     .option(...ON_OPTION)
-    .option('--from <site>', 'use a snapshot of another site');
+    .option('--from <site>', 'use a snapshot of another site')
+    .option('--keep-setuid', 'keep setuid and setgid bits and file capabilities in host folders');
   addExamples(
     addReplaceOptions(restore),
     'tendril volume restore shop --on ulm',
@@ -98,11 +99,11 @@ function addRestore(group: Command, shell: Shell): void {
     (
       name: string,
       id: string | undefined,
-      flags: ReplaceFlags & { from?: string },
+      flags: ReplaceFlags & { from?: string; keepSetuid?: boolean },
       called: Command,
     ) =>
       withVolumes(shell, called, name, async (client) => {
-        const { discardCurrent: discardsCurrent, from } = flags;
+        const { discardCurrent: discardsCurrent, from, keepSetuid: keepsSetuid } = flags;
         if (from !== undefined && client.target.on === undefined)
           throw new InvalidArgumentError('--from needs --on, the site that gets the data');
         const chosen = await chooseSnapshot(shell, client.at(from ?? client.target.on), id);
@@ -115,7 +116,7 @@ function addRestore(group: Command, shell: Shell): void {
           `This stops ${splitLevel(chosen.application).name}${place}, and replaces\n${listFolders(chosen)}with ${source}.`,
         );
         const allowsOtherSite = from !== undefined;
-        const action = { snapshot: chosen.id, allowsOtherSite, discardsCurrent };
+        const action = { snapshot: chosen.id, allowsOtherSite, discardsCurrent, keepsSetuid };
         const job = await target.runJob({ type: 'restore', ...action });
         shell.stdout.write(`${name} restored on ${job.on} from snapshot ${shorten(chosen.id)}\n`);
         shell.stdout.write(describeUndo(client, job));

@@ -55,6 +55,8 @@ export const jobActionSchema = z.discriminatedUnion('type', [
     type: z.literal('restore'),
     snapshot,
     allowsOtherSite: z.optional(z.boolean()),
+    /** Keeps setuid bits, setgid bits and file capabilities in host folders. */
+    keepsSetuid: z.optional(z.boolean()),
     discardsCurrent,
   }),
   /** Replaces one volume with the tar archive that the client sends. */

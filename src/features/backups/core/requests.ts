@@ -42,6 +42,7 @@ function listPermissions(action: AccessVolumes['action']): Permission[] {
   if (touchesFiles(action.type)) permissions.push('instances.exec');
   // The receiving box can read the whole copy, including the host folders of former members.
   if (action.type === 'restore' && action.allowsOtherSite) permissions.push('host.mounts');
+  if (action.type === 'restore' && action.keepsSetuid) permissions.push('host.mounts');
   return permissions;
 }
 

@@ -43,6 +43,7 @@ import { dropUndone } from '../core/undo-points.ts';
 import type { OpenedCopy } from '../ports/snapshot-copies.ts';
 import { digestProgram, type LocalApplication } from './application.ts';
 import { type JobProgress, toCodedError } from './job.ts';
+import { dropPrivileges } from './privileged-files.ts';
 import { ResticRepository } from './restic.ts';
 import { withSnapshotWriter } from './take-snapshot.ts';
 
@@ -80,8 +81,8 @@ export async function restoreSnapshot(
   layout: DataLayout,
   progress: JobProgress,
 ): Promise<void> {
-  const { volumes } = application.components.agent;
-  await volumes.files.withDraft(application.name, async (draft) => {
+  const { agent, signal } = application.components;
+  await agent.volumes.files.withDraft(application.name, async (draft) => {
     const { hostFolders } = layout;
     const unpacked = await unpack(application, { ...action, draft, hostFolders, progress });
     const snapshot = { ...unpacked, volumes: await applyRenames(unpacked.volumes, layout, draft) };
@@ -100,6 +101,11 @@ export async function restoreSnapshot(
     };
     const findForeign = () => findForeignFolders(application, layout, host.saved);
     await check();
+    const dropped = action.keepsSetuid ? 0 : await dropPrivileges(draft, host.saved, signal);
+    if (dropped > 0)
+      progress.warn(
+        `dropped the setuid and setgid bits and the capabilities of ${dropped} ${dropped === 1 ? 'file' : 'files'} in host folders; to keep them, restore with --keep-setuid`,
+      );
     await warnOfOmissions(application, layout, snapshot, { ...folders, ...host }, progress);
     const foreign = await findSavedFolders(await findForeign(), snapshot, draft);
     const omittedFolders = [...host.omitted, ...foreign.omitted];

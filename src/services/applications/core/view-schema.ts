@@ -15,6 +15,8 @@ const memberChangeSchema = z.strictObject({
       field: z.string(),
       before: z.nullable(z.string()),
       after: z.nullable(z.string()),
+      /** A variable of a Compose service. Its values need the permission to read secrets. */
+      isPrivate: z.optional(z.literal(true)),
     }),
   ),
 });

@@ -9,7 +9,8 @@ import { withRelativeNames } from '../../../core/kinds/references.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
-import { API_VERSION } from '../../../core/model/spec/service.ts';
+import { hasPrivateEnv } from '../../../core/model/spec/private-env.ts';
+import { API_VERSION, type ServiceSpec } from '../../../core/model/spec/service.ts';
 import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -154,7 +155,7 @@ function versionView({
   };
 }
 
-/** Readers of an application can read its variables and configs, so only digests are hidden. */
+/** Only digests are hidden from everyone. The API hides the fields that are marked as private. */
 const HIDDEN_FIELD = /^secret$/;
 
 function findChanges(before: readonly StoredMember[], after: readonly StoredMember[]) {
@@ -170,14 +171,16 @@ function findChanges(before: readonly StoredMember[], after: readonly StoredMemb
     if (!old) return [{ kind, name, effect: 'added', fields: [] }];
     if (isSameResource(member, old)) return [];
     const { changes } = differenceOf(fieldsOf(old), fieldsOf(member), HIDDEN_FIELD);
-    return [
-      {
-        kind,
-        name,
-        effect: 'changed',
-        fields: changes.map((one) => withFilePath(one, old, member)),
-      },
-    ];
+    const isPrivate = [old, member].some(
+      // The cast is safe, because a member of this kind has this spec.
+      ({ spec }) => kind === 'Service' && hasPrivateEnv(spec as ServiceSpec),
+    );
+    const fields = changes.map((one) =>
+      isPrivate && /^env[.[]/.test(one.field)
+        ? { ...one, isPrivate }
+        : withFilePath(one, old, member),
+    );
+    return [{ kind, name, effect: 'changed', fields }];
   });
   const removed = before
     .filter((member) => !find(after, member))
