@@ -188,7 +188,8 @@ async function copyOverFile(draft: string, path: string): Promise<void> {
       command: ['sh', '-Cc', 'umask 077; : >"/old/$0"', basename(path)],
       mounts: [{ source: dirname(path), target: '/old', isWritable: true }],
     });
-  await runOnBoth('cp -aT /new /old; sync -f /old', draft, path);
+  // cp would leave the new contents with the old setuid bit (backups/no-restored-privileges).
+  await runOnBoth('chmod ug-s /old; cp -aT /new /old; sync -f /old', draft, path);
 }
 
 /** The sandbox also refuses a path with a link, but only after the folders have been created. */

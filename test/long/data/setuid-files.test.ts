@@ -45,7 +45,8 @@ test('backups/no-restored-privileges: a restore drops them, unless it may keep t
   const restored = await attempt('volume restore shop --on ulm --yes');
   expect(restored.exitCode, restored.stderr).toBe(0);
   expect(restored.stderr).toMatch(/dropped the setuid .* of 5 files .* --keep-setuid/);
-  expect(shell(DESCRIBE).trim().split('\n')).toEqual([
+  const found = shell(DESCRIBE);
+  expect(found.trim().split('\n'), found).toEqual([
     './data/both 755 0',
     './data/plain 644 0',
     './data/raw 644 0',

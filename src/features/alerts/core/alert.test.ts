@@ -214,7 +214,7 @@ describe('the webhook of an alert', () => {
 test.each([
   [{ metric: 'cpu', above: '90%' }, null],
   [{ metric: 'cpu', above: 90 }, null],
-  [{ metric: 'silent', webhook: 'http://[::1]:8080' }, null],
+  [{ metric: 'silent', webhook: 'http://[::1]:8080', allowLocal: true }, null],
   [{ metric: 'silent', webhook: 'https://user:word@example.org?token=1' }, null],
   [{ metric: 'health', webhook: 'http://am:9093/api/v2/alerts', format: 'alertmanager' }, null],
   [{ metric: 'health' }, 'spec.webhook: is missing'],
