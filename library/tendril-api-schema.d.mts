@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
+// de0d47eb0c4bbdb4f386b60879a7c530ffc0c08d28d6638ee495b913fe32dead
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -5062,7 +5062,7 @@ export interface components {
         prefer?: string;
       };
     };
-    Shared_cbe92cf2: {
+    Shared_868ab2c3: {
       name: string;
       labels: {
         [key: string]: string;
@@ -5082,6 +5082,7 @@ export interface components {
         for?: string;
         webhook?: string;
         format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
+        allowLocal?: true;
       };
     };
     Shared_764d7fbb: {
@@ -7036,7 +7037,7 @@ export interface components {
       };
       spec: components["schemas"]["Shared_c2fef7bd"];
     };
-    Shared_e7ecc33a: {
+    Shared_f26914c0: {
       version: number;
       createdAtMs: number;
       author?: string;
@@ -7063,10 +7064,11 @@ export interface components {
           field: string;
           before: string | null;
           after: string | null;
+          isPrivate?: true;
         }[];
       }[];
     };
-    Shared_fc87c8a3: {
+    Shared_24b06856: {
       name: string;
       labels: {
         [key: string]: string;
@@ -7102,7 +7104,7 @@ export interface components {
       siteLabels?: {
         [key: string]: string;
       };
-      versions: components["schemas"]["Shared_e7ecc33a"][];
+      versions: components["schemas"]["Shared_f26914c0"][];
       spec: {
         spread: boolean;
         source?: string | null;
@@ -11132,7 +11134,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_cbe92cf2"][];
+            items: components["schemas"]["Shared_868ab2c3"][];
             next?: string;
           };
         };
@@ -11155,7 +11157,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_cbe92cf2"];
+          "application/json": components["schemas"]["Shared_868ab2c3"];
         };
       };
       default: {
@@ -11196,6 +11198,7 @@ export interface operations {
             for?: number | string;
             webhook?: string;
             format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
+            allowLocal?: boolean;
           };
         };
       };
@@ -12089,7 +12092,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_fc87c8a3"][];
+            items: components["schemas"]["Shared_24b06856"][];
             next?: string;
           };
         };
@@ -12112,7 +12115,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_fc87c8a3"];
+          "application/json": components["schemas"]["Shared_24b06856"];
         };
       };
       default: {
@@ -18758,6 +18761,7 @@ export interface operations {
             type: "restore";
             snapshot: string;
             allowsOtherSite?: boolean;
+            keepsSetuid?: boolean;
             discardsCurrent?: boolean;
           } | {
             type: "import";

@@ -9,7 +9,7 @@ import { scopeOfName } from '../../core/access/scopes.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
-import { HIDDEN_ENV, hasPrivateEnv } from '../../core/model/spec/private-env.ts';
+import { HIDDEN_ENV, hasPrivateEnv } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ResourceView } from '../../core/model/views/views.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';

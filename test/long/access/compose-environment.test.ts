@@ -134,7 +134,7 @@ test('a user who may deploy but not read secrets learns no value, and loses none
   expect(diff.stdout).toContain('DSN: (hidden, may differ)');
   const outputs = [diff.stdout, await succeeds(send('deployer', `plan -f ${file}`))];
   outputs.push(await succeeds(send('deployer', `apply -f ${file}`)));
-  outputs.push(await succeeds(send('deployer', 'audit -o json')));
+  outputs.push(await succeeds(send('deployer', 'audit list -o json')));
   expect(outputs.join()).not.toContain('sesame');
   expect(await admin('get service blog-db -o json')).toContain('sesame2');
 });

@@ -231,3 +231,14 @@ export function hideValues(line: string, values: readonly string[], maxLength: n
   }
   return shown.slice(0, maxLength);
 }
+
+/** What replaces a private value (access/private-environment). Only previews have the second. */
+export const HIDDEN_ENV = { same: '(hidden)', changed: '(hidden, may differ)' } as const;
+
+/**
+ * The conversion of a Compose project has always set `plainEnvironment`, so this also recognises
+ * stored projects. `x-tendril` may set it to false.
+ */
+export function hasPrivateEnv(spec: ServiceSpec): boolean {
+  return spec.runtime === 'container' && spec.plainEnvironment !== undefined;
+}

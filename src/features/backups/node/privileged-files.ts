@@ -1,5 +1,5 @@
 /**
- * Removes the privileges that files give to whoever runs them. A volume is private, but the
+ * Removes the privileges that files give to the users who run them. A volume is private, but the
  * machine's users can reach a host folder, and a snapshot may come from a stolen box.
  *
  *  - backups/no-restored-privileges: Unless the operator asks for it, a restore puts no file with a

@@ -9,7 +9,7 @@ import { withRelativeNames } from '../../../core/kinds/references.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
-import { hasPrivateEnv } from '../../../core/model/spec/private-env.ts';
+import { hasPrivateEnv } from '../../../core/model/spec/secrets.ts';
 import { API_VERSION, type ServiceSpec } from '../../../core/model/spec/service.ts';
 import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
