@@ -54,7 +54,7 @@ beforeAll(async () => {
     env: { DOCKER_HOST: 'unix:///nonexistent' },
     flags: (name) => (name === 'ulm' ? ['--containers', 'builtin'] : []),
   });
-  await fleet.addOrchestrator('north', 'root');
+  await fleet.addOrchestrator('north', 'root', false);
   await fleet.addOrchestrator('ulm', 'north', true);
   await admin(`image push postgres:16 --archive ${(await buildPostgresImage()).archive}`);
   await declare('Site', 'north/ulm', { values: { TOWN: 'ulm' } });
