@@ -44,6 +44,7 @@ import { partsOf } from '../../services/applications/core/member-requests.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
+import { visiblePreview, visibleService } from './environments.ts';
 import { formatActions, listForwardedActions } from './forwarded-actions.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
@@ -215,7 +216,10 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   preview(kind: ResourceKind, declaration: Declaration) {
-    return this.#reading(kind, declaration.name).preview(kind, declaration);
+    const { name } = declaration;
+    const backend = this.#reading(kind, name);
+    const shown = { name, spec: backend.preview(kind, declaration) };
+    return visiblePreview(this.principal, kind, shown, () => backend.resource(kind, name));
   }
 
   services() {
@@ -231,7 +235,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   versions(service: string) {
-    return this.#readingService(service).versions(service);
+    const versions = this.#readingService(service).versions(service);
+    return versions?.map((view) => visibleService(this.principal, service, view)) ?? null;
   }
 
   usersOf(service: string) {
