@@ -200,7 +200,8 @@ export interface NetworkRules {
   watch(listener: FirewallListener): () => void;
   /**
    * Closes ports in the network namespace of a running container, until it exits. Resolves to the
-   * reason if that is not possible, otherwise to null. Retries after a timeout.
+   * reason if that is never possible for this container, otherwise to null. Retries after a
+   * timeout, and rejects with `runtime_failed` if the attempts fail.
    */
   closeInside(container: ContainerClient, closed: readonly ClosedPort[]): Promise<string | null>;
 }

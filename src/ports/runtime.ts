@@ -111,10 +111,10 @@ export interface InstanceNetwork {
   /** Addresses by name, for the `/etc/hosts` of the instance. */
   readonly hosts: Readonly<Record<string, string>>;
   /**
-   * Sets the firewall rules. Must be called again when the client's address changes. Resolves to a
-   * warning if a port stays open.
+   * Sets the firewall rules. Must be called again when the client's address changes. Rejects if a
+   * port cannot be closed, and the program must not run then.
    */
-  admit(client: Client): Promise<string | undefined>;
+  admit(client: Client): Promise<void>;
 }
 
 export interface StartRequest {
@@ -314,6 +314,11 @@ export interface RuntimeListener {
 export interface Runtime {
   readonly name: RuntimeName;
   detect(): Promise<Detection>;
+  /**
+   * Checks anew whether a container can escape through a program of this runtime. Resolves to what
+   * completes "upgrade", such as `runc 1.1.5 to 1.3.3`.
+   */
+  findUnsafeProgram?(): Promise<string | undefined>;
   /** Whether the executable that `detect` has found still exists. Starts no program. */
   isInstalled?(): boolean;
   /** For a runtime that depends on a daemon: rejects, or stays pending, while that is down. */

@@ -18,8 +18,30 @@ test('a container that fails to start leaves rules that admit no other container
       address: 'localhost',
       network: { hosts: {}, admit: async (client) => void admitted.push(client) },
     },
-    () => Promise.reject(new Error('no such program')),
+    { run: () => Promise.reject(new Error('no such program')), kill: async () => undefined },
   );
   await expect(started).rejects.toThrow('no such program');
   expect(admitted.at(-1)).toEqual({ address: NO_ADDRESS });
+});
+
+test('a container whose port cannot be closed is killed before its start-up rules end', async () => {
+  const steps: unknown[] = [];
+  const ports = [{ containerPort: 5432, reach: 'services' }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', ports });
+  const admit = async (client: Client) => {
+    if ('pid' in client) throw new Error('nft failed');
+    steps.push('address' in client && client.address);
+  };
+  const started = startBehindFirewall(
+    { bridge: async () => null, networkClient: async () => ({ address: '172.17.0.2', pid: 7 }) },
+    {
+      assignment: { id: 'db-1', service: 'db', spec },
+      hostPorts: {},
+      address: 'localhost',
+      network: { hosts: {}, admit },
+    },
+    { run: async () => void steps.push('run'), kill: async () => void steps.push('kill') },
+  );
+  await expect(started).rejects.toThrow('nft failed');
+  expect(steps).toEqual([null, 'run', 'kill', NO_ADDRESS]);
 });

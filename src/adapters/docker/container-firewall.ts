@@ -4,6 +4,7 @@
  * which the engine assigns only once the program is running.
  */
 
+import { GUARD_RULES } from '../../core/model/guards.ts';
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
 import { NO_ADDRESS, type SharedSubnet } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
@@ -25,21 +26,21 @@ export async function setSourceFilter(
 export async function startBehindFirewall<Result>(
   runtime: Required<Pick<Runtime, 'bridge' | 'networkClient'>>,
   request: StartRequest,
-  start: () => Promise<Result>,
+  { kill, run }: { readonly run: () => Promise<Result>; readonly kill: () => Promise<void> },
   subnets?: readonly SharedSubnet[],
 ): Promise<Result> {
   const { network } = request;
   const { spec } = request.assignment;
   if (!network || !hasOwnNetwork(spec)) {
     await network?.admit({ uid: null });
-    return start();
+    return run();
   }
-  const hasClosedPorts = spec.ports.some(({ reach }) => reach !== 'network');
+  const hasClosedPorts = GUARD_RULES.ports.isNeededBy(spec);
   const startsIn = hasClosedPorts && !subnets ? (await runtime.bridge())?.subnet : undefined;
   try {
     await network.admit({ address: null, isStarting: true, startsIn, subnets });
-    const result = await start();
-    await admitRunning(runtime, request);
+    const result = await run();
+    await admitRunning(runtime, request, kill);
     return result;
   } catch (error) {
     // The start failed, so withdraw the temporary rules. They would keep blocking this container's
@@ -49,12 +50,20 @@ export async function startBehindFirewall<Result>(
   }
 }
 
-/** Sets the final rules. A retried start repeats this, because it may have failed at this step. */
+/**
+ * Sets the final rules. A retried start repeats this, because it may have failed at this step. The
+ * container is already running, so it is killed if its ports cannot be closed.
+ */
 export async function admitRunning(
   runtime: Required<Pick<Runtime, 'networkClient'>>,
-  { assignment: { id, spec }, network, onWarning }: StartRequest,
+  { assignment: { id, spec }, network }: StartRequest,
+  kill: () => Promise<void>,
 ): Promise<void> {
   if (!network || !hasOwnNetwork(spec)) return;
-  const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
-  if (warning) onWarning?.(warning);
+  try {
+    await network.admit((await runtime.networkClient(id)) ?? { address: null });
+  } catch (error) {
+    if (GUARD_RULES.ports.isNeededBy(spec)) await kill();
+    throw error;
+  }
 }

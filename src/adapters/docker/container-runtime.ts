@@ -179,7 +179,7 @@ export class ContainerRuntime implements Runtime {
   async detect(): Promise<Detection> {
     if (this.#unsupported !== null) return { available: false, detail: this.#unsupported };
     try {
-      const { name, api, warning } = await this.#engine.version();
+      const { name, api } = await this.#engine.version();
       const { osType, memoryLimit, cpuLimit } = await this.#engineInfo();
       if (osType !== 'linux')
         return { available: false, detail: `${name} runs ${osType} containers only` };
@@ -195,11 +195,15 @@ export class ContainerRuntime implements Runtime {
         available: true,
         detail,
         ...(!memoryLimit && { lacksMemoryLimits: true }),
-        ...(warning && { warning }),
       };
     } catch (error) {
       return { available: false, detail: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  async findUnsafeProgram(): Promise<string | undefined> {
+    const { unsafeRunc } = await this.#engine.askVersion();
+    return unsafeRunc && `runc ${unsafeRunc} to 1.3.3`;
   }
 
   ping(): Promise<void> {
@@ -261,7 +265,7 @@ export class ContainerRuntime implements Runtime {
       await this.#reachEngine();
       const known = this.#instances.get(id);
       if (known?.phase === 'running') {
-        await admitRunning(this, request);
+        await admitRunning(this, request, () => this.#halt(id, 0));
         return known.endpoints;
       }
       const sources = new MountedFiles(this.#folderOf(id), spec.files, request.secrets).provide();
@@ -286,7 +290,12 @@ export class ContainerRuntime implements Runtime {
           !this.#imageVolumes.needsClaim(id);
         const instance = isReady ? known : await create();
         const run = () => this.#run(instance, spec, attachment, create);
-        return await startBehindFirewall(this, request, run, attachment.subnets);
+        return await startBehindFirewall(
+          this,
+          request,
+          { run, kill: () => this.#halt(id, 0) },
+          attachment.subnets,
+        );
       } finally {
         this.#networks.release(id);
         void this.#shared.followOwners();
@@ -381,19 +390,21 @@ export class ContainerRuntime implements Runtime {
   }
 
   async stop(id: string, graceMs: number): Promise<void> {
-    await this.#queue.runEnd(id, async () => {
-      const instance = this.#instances.get(id);
-      if (instance?.phase === 'running') instance.phase = 'stopping';
-      try {
-        await this.#reachEngine();
-        await this.#engine.stopContainer(containerName(this.#node, id), Math.ceil(graceMs / 1000));
-        if (instance) instance.phase = 'ended';
-        void this.#shared.followOwners();
-      } catch (error) {
-        if (instance?.phase === 'stopping') instance.phase = 'running';
-        throw error;
-      }
-    });
+    await this.#queue.runEnd(id, () => this.#halt(id, graceMs));
+  }
+
+  async #halt(id: string, graceMs: number): Promise<void> {
+    const instance = this.#instances.get(id);
+    if (instance?.phase === 'running') instance.phase = 'stopping';
+    try {
+      await this.#reachEngine();
+      await this.#engine.stopContainer(containerName(this.#node, id), Math.ceil(graceMs / 1000));
+      if (instance) instance.phase = 'ended';
+      void this.#shared.followOwners();
+    } catch (error) {
+      if (instance?.phase === 'stopping') instance.phase = 'running';
+      throw error;
+    }
   }
 
   async remove(id: string): Promise<void> {

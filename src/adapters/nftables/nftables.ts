@@ -1,9 +1,11 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
+
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { systemCode } from '../../io/system-code.ts';
 import type {
   ClosedPort,
   ContainerClient,
@@ -20,6 +22,8 @@ import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.
 
 /** Each attempt that times out takes 10 s, during which the start-up rules protect the ports. */
 const CLOSE_ATTEMPTS = 6;
+
+const INSTALL_NFT = 'nft is not installed; install nftables';
 
 /** One rule of each kind, to test whether the kernel accepts them. */
 const SAMPLE: readonly InstanceRules[] = [
@@ -54,7 +58,8 @@ export class Nftables implements NetworkRules {
   };
   readonly #table: string;
   readonly #exceptions = new SerialQueue();
-  #isPossible = false;
+  /** The `nft` that has passed the check. */
+  #checkedProgram: string | undefined;
   #isRoutingPossible = false;
   /** Whether the kernel has tables for bridges. Undefined until the first write. */
   #hasBridges: boolean | undefined;
@@ -70,11 +75,13 @@ export class Nftables implements NetworkRules {
   }
 
   async findObstacle(): Promise<string | null> {
-    if (this.#isPossible) return null;
-    if (process.getuid?.() !== 0) return 'tendril does not run as root';
+    if (process.getuid?.() !== 0) return 'run tendril as root on Linux, with nftables';
+    const program = stampOfNft();
+    if (program === undefined) return INSTALL_NFT;
+    if (program === this.#checkedProgram) return null;
     try {
       await this.#check('inet');
-      this.#isPossible = true;
+      this.#checkedProgram = program;
       return null;
     } catch (error) {
       return obstacleOf(error);
@@ -138,14 +145,14 @@ export class Nftables implements NetworkRules {
     if (!address || !gateway || !namespace || !(await isOwnAddress(gateway)))
       return 'the container is not on a bridge of this machine';
     const text = containerRulesetOf({ address, gateway, subnets }, closed);
-    // The container is running already, so a rejection could not keep it from starting.
     for (let attempt = 1; ; attempt += 1) {
       try {
         await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
         return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
       } catch (error) {
         if (!existsSync(namespace)) return null; // it has exited
-        if (hasExited(error) || attempt === CLOSE_ATTEMPTS) return problemOf(error);
+        if (systemCode(error) === 'ENOENT') return problemOf(error);
+        if (hasExited(error) || attempt === CLOSE_ATTEMPTS) throwFirewallError(error);
       }
     }
   }
@@ -217,6 +224,15 @@ function obstacleOf(error: unknown): string {
   return hasExited(error) ? problemOf(error) : throwFirewallError(error);
 }
 
+/** Changes when `nft` is replaced. Undefined if it is not installed. */
+function stampOfNft(): string | undefined {
+  for (const folder of ENV.PATH.split(':')) {
+    const found = statSync(`${folder}/nft`, { throwIfNoEntry: false });
+    if (found) return `${found.ino} ${found.ctimeMs}`;
+  }
+  return undefined;
+}
+
 /** Whether the program has failed by itself or could not be started, so that a retry is useless. */
 function hasExited(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
@@ -249,7 +265,7 @@ export function problemOf(error: unknown): string {
   const { code, killed, message, path, stderr } = error as Readonly<Record<string, unknown>>;
   if (code === 'ENOENT' && path === 'nsenter')
     return 'nsenter is not installed; it is part of util-linux';
-  if (code === 'ENOENT') return 'nft is not installed; it is part of nftables';
+  if (code === 'ENOENT') return INSTALL_NFT;
   if (killed) return String(message);
   const [line] = String(stderr || error)
     .trim()

@@ -27,6 +27,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
+import { completePrograms } from '../../core/kinds/service/complete-programs.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
@@ -183,7 +184,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     let expanded = resource;
     for (const feature of this.#features)
       expanded = (await feature.expandResource?.(this, expanded, all)) ?? expanded;
-    return expanded;
+    return completePrograms(expanded, this.principal);
   }
 
   async finishApply(resources: readonly Resource[]): Promise<void> {

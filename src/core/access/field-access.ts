@@ -200,6 +200,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> & Record<'env' | 'files', 'harmless'> 
   command: 'harmless',
   commandLine: 'harmless',
   configs: 'harmless',
+  confined: 'harmless',
   dependsOn: 'harmless',
   disconnect: 'harmless',
   disk: 'harmless',

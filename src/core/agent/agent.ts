@@ -66,6 +66,7 @@ import { DesiredState } from './desired-state.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import { InstanceLifecycle } from './lifecycle.ts';
 import type { OverloadLimits } from './machine-use.ts';
+import type { NodeGuards } from './node-guards.ts';
 import { type NodeDescription, NodeResources } from './node-resources.ts';
 import { NodeUplink } from './node-uplink.ts';
 import { ParentAbsence } from './parent-absence.ts';
@@ -143,6 +144,10 @@ export class Agent {
    */
   get tenants(): readonly Tenant[] | null {
     return this.#resources.tenants();
+  }
+
+  get guards(): Pick<NodeGuards, 'findLack' | 'isExempt'> {
+    return this.#resources.guards;
   }
 
   get locks(): Pick<NodeLocks, 'grantOf' | 'isAnyHeld'> {
@@ -228,6 +233,7 @@ export class Agent {
     this.#lifecycle.advanceAll(nowMs);
     const mayOutdate = input.type === 'assignmentsSaved' || input.type === 'volumesChanged';
     this.#desired.saveMigrated(this.#parent.volumes, mayOutdate);
+    this.#desired.saveGuardUses();
     this.#locks.publish();
     if (this.#address !== null)
       for (const instance of this.#instances.values()) instance.followAddress(this.#address);
@@ -263,6 +269,9 @@ export class Agent {
         return;
       case 'devicesChanged':
         this.#resources.devicesChanged(input.devices);
+        return;
+      case 'guardsChecked':
+        this.#resources.guards.lacking = input.lacking;
         return;
       case 'usageMeasured':
         this.#usage.measured(input, nowMs);

@@ -10,6 +10,7 @@ import type { LockLease, LockRequest } from '../../services/update-locks/core/no
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
+import type { LackingGuards } from '../model/guards.ts';
 import type { LabelChanges } from '../model/labels.ts';
 import type { DataRelease } from '../model/messages/data-releases.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
@@ -210,6 +211,7 @@ export type AgentInput =
       readonly runtime: RuntimeName;
       readonly found: readonly RecoveredInstance[];
     }
+  | { readonly type: 'guardsChecked'; readonly lacking: LackingGuards }
   | { readonly type: 'uplinkOpened'; readonly session: string; readonly labels?: LabelChanges }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   /**

@@ -74,6 +74,7 @@ export class DesiredState {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
     this.migrated.restore(saved.migrated);
+    this.#resources.guards.restore(saved);
     // These assignments were accepted before the restart, except possibly the latest. Check only
     // capacity, because a runtime or a device may become available later.
     // An instance that waits for its victims comes last, because it reserves more than is free.
@@ -138,6 +139,11 @@ export class DesiredState {
     if (this.migrated.takeChange() || hasChanged) this.#save();
   }
 
+  /** Saves that a service has begun to rely on a guard (guards/earlier-use-continues). */
+  saveGuardUses(): void {
+    if (this.#resources.guards.follow()) this.#save();
+  }
+
   /**
    * Chooses the variant of the spec that this node runs. An existing instance keeps its variant
    * even if another runtime has become available. If the node can run none, it picks one for its
@@ -149,7 +155,9 @@ export class DesiredState {
     const { architecture, runtimes } = this.#resources.platform;
     const instance = this.#instances.get(assignment.id);
     const kept = instance?.refusal === null ? instance.assignment.spec.variant : undefined;
-    const usable = this.#resources.findUnmetEngineNeed(spec)?.alternatives ?? variants;
+    const usable = (this.#resources.findUnmetEngineNeed(spec)?.alternatives ?? variants).filter(
+      (one) => this.#resources.guards.findLack(plainSpecOf(spec, one), assignment) === null,
+    );
     const variant =
       variants.find((one) => nameOfVariant(one) === kept) ??
       chooseVariant(usable, { architecture, runtimes }) ??
@@ -235,6 +243,7 @@ export class DesiredState {
 
   #save(): void {
     this.#latestSave += 1;
+    this.#resources.guards.prune();
     this.#emit({ type: 'saveAssignments', stored: this.#contentToSave() });
   }
 
@@ -272,6 +281,7 @@ export class DesiredState {
       unused: unused.length > 0 ? unused : undefined,
       finished: finished.length > 0 ? finished : undefined,
       migrated: this.migrated.stored,
+      guardUses: this.#resources.guards.stored,
     };
   }
 }

@@ -21,6 +21,7 @@ import { isSameExceptLoad } from '../model/messages/summary.ts';
 import type { DeviceReport } from '../model/spec/devices.ts';
 import type { PortSpec, Position, RuntimeName, ServiceSpec } from '../model/spec/service.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
+import { NodeGuards } from './node-guards.ts';
 
 export interface NodeDescription {
   readonly name: string;
@@ -49,6 +50,7 @@ const MOVED_KM = 0.1;
 const DISK_FULL_BYTES = 1024 * 1024;
 
 export class NodeResources {
+  readonly guards: NodeGuards;
   readonly #node: NodeDescription;
   readonly #instances: ReadonlyMap<string, InstanceOnNode>;
   #runtimes: readonly RuntimeName[];
@@ -68,6 +70,7 @@ export class NodeResources {
   #summary: Summary | null = null;
 
   constructor(node: NodeDescription, instances: ReadonlyMap<string, InstanceOnNode>) {
+    this.guards = new NodeGuards(instances);
     this.#node = node;
     this.#instances = instances;
     this.#runtimes = node.runtimes;
@@ -136,6 +139,8 @@ export class NodeResources {
       return `the node lacks the runtime ${assignment.spec.runtime}`;
     const engine = this.findUnmetEngineNeed(assignment.spec);
     if (engine) return `needs Docker or Podman for ${engine.purpose}`;
+    const unguarded = this.guards.findLack(assignment.spec, assignment);
+    if (unguarded !== null) return unguarded;
     const kind = findScarceKind(this.#needOf(assignment).devices, this.#free(assignment).devices);
     if (kind !== undefined) return `the node has no free ${kind} device`;
     return this.lackOfCapacityFor(assignment);
@@ -196,6 +201,7 @@ export class NodeResources {
       architecture,
       runtimes: [...this.#runtimes],
       lacksEngine: this.#node.lacksEngine,
+      lacksGuards: this.guards.report(),
       labels,
       position: this.#position,
       total: this.#total,
@@ -219,7 +225,10 @@ export class NodeResources {
   }
 
   #conditions(): NodeCondition[] {
-    const all = Object.entries(this.findings);
+    const unguarded = this.guards.describeUnguarded();
+    const all = Object.entries(
+      unguarded ? { ...this.findings, Unguarded: unguarded } : this.findings,
+    );
     if (this.isDiskFull) all.push(['DiskFull', 'the disk is full, so instances may fail to start']);
     return all.map(([type, detail]) => ({
       type,

@@ -4,6 +4,7 @@ import * as z from 'zod/mini';
 import type { MigratedApplication } from '../../data/core/migrated-data.ts';
 import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
+import { GUARDS, type Guard } from '../model/guards.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
 import { dataReleasesSchema } from '../model/messages/data-releases.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
@@ -32,6 +33,16 @@ export interface StoredAssignments {
   /** Which of `assignments` do not run again (agent/final-exit-lasts). */
   readonly finished?: readonly (FinalExit & { readonly id: string })[] | undefined;
   readonly migrated?: readonly MigratedApplication[] | undefined;
+  /** See `NodeGuards`. */
+  readonly guardUses?: readonly GuardUse[] | undefined;
+}
+
+/** A service that has relied on a guard of this node. */
+export interface GuardUse {
+  readonly guard: Guard;
+  readonly service: string;
+  /** How many levels above the node's parent the service was declared. */
+  readonly level: number;
 }
 
 export interface RefusedAssignment {
@@ -83,6 +94,9 @@ const storedAssignmentsSchema = z.object({
         attempts: z.int(),
       }),
     ),
+  ),
+  guardUses: z.optional(
+    z.array(z.object({ guard: z.enum(GUARDS), service: z.string(), level: z.int() })),
   ),
   migrated: z.optional(
     z.array(

@@ -12,8 +12,10 @@
  *    promise resources.
  *  - capacity/idempotent-grouping: Grouping the result again changes nothing.
  */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
+import type { GuardLack } from '../model/messages/summary.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { cellOf, enclose } from './geo.ts';
 import { mergeLevels } from './reclaimable.ts';
@@ -75,7 +77,10 @@ function steps(limit: number): ((members: readonly Member[]) => Member[])[] {
     cells(REGION - 1, GLOBE),
     (members) => {
       const runtimes = runtimesOf(members);
-      return change(members, GLOBE, ({ lacksEngine: _, ...group }) => ({ ...group, runtimes }));
+      return change(members, GLOBE, ({ lacksEngine: _, lacksGuards: __, ...group }) => ({
+        ...group,
+        runtimes,
+      }));
     },
     (members) => change(members, GLOBE, (group) => ({ ...group, architecture: UNCLEAR })),
   ];
@@ -178,6 +183,7 @@ function memberOf(group: SummaryGroup): Member {
     values,
     group.unclearLabels,
     group.lacksEngine,
+    group.lacksGuards?.map(({ guard, remedy }) => [guard, remedy]),
   ]);
   return { group, key, nodes: group.points.reduce((nodes, { count }) => nodes + count, 0) };
 }
@@ -195,6 +201,9 @@ function combine(members: readonly Member[]): Member {
   const levels = members.flatMap(({ group }) => group.reclaimable ?? []);
   const group = {
     ...first.group,
+    ...(first.group.lacksGuards
+      ? { lacksGuards: mergeLacks(first.group.lacksGuards, members) }
+      : {}),
     ...(levels.length > 0 ? { reclaimable: mergeLevels(levels) } : {}),
     ...(circles.length > 0 ? enclose(circles) : {}),
     largest: members.reduce((largest, { group }) => largestOf(largest, group.largest), ZERO),
@@ -205,6 +214,16 @@ function combine(members: readonly Member[]): Member {
     key: first.key,
     nodes: members.reduce((nodes, member) => nodes + member.nodes, 0),
   };
+}
+
+/** All members have the same `lacks`, apart from the services that are exempt. */
+function mergeLacks(lacks: readonly GuardLack[], members: readonly Member[]): GuardLack[] {
+  return lacks.map((lack, at) => {
+    const lists = members.map(({ group }) => group.lacksGuards?.[at]?.exempt);
+    const all = new Set(lists.flatMap((list) => list ?? []));
+    const isListed = !lists.includes(null) && all.size <= limits.summaryExemptions;
+    return { ...lack, exempt: isListed ? [...all].sort((a, b) => a - b) : null };
+  });
 }
 
 /** Compares code units, so that the order does not depend on the locale of the machine. */

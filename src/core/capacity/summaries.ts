@@ -45,6 +45,7 @@ export interface NodeCapacity {
   readonly architecture: string;
   readonly runtimes: readonly string[];
   readonly lacksEngine?: boolean | undefined;
+  readonly lacksGuards?: SummaryGroup['lacksGuards'];
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
   readonly conditions?: Summary['conditions'];
@@ -64,6 +65,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
         architecture: canonicalArchitecture(node.architecture),
         runtimes: [...new Set(node.runtimes)].sort(),
         ...(node.lacksEngine ? { lacksEngine: true } : {}),
+        ...(node.lacksGuards?.length ? { lacksGuards: node.lacksGuards } : {}),
         labels: { ...node.labels },
         unclearLabels: [],
         ...(node.position ? { position: node.position } : {}),

@@ -87,6 +87,12 @@ export const CONDITION_RULES = {
     label: 'low memory',
     advice: 'Find the largest instances with `tendril top`, and limit or move them.',
   },
+  Unguarded: {
+    severity: 'warning',
+    check: 'guards',
+    label: 'unprotected',
+    advice: 'Until then, its services run without this protection.',
+  },
   VolumeHung: {
     severity: 'warning',
     check: 'volumes',

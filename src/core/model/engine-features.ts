@@ -68,6 +68,7 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
   cgroupns: 'portable',
   command: 'portable',
   configs: 'portable',
+  confined: 'portable',
   dependsOn: 'portable',
   deviceCgroupRules: 'portable',
   devices: 'portable',

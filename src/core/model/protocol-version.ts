@@ -44,6 +44,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     command: 1,
     commandLine: 1,
     configs: 1,
+    confined: 1, // an older node reports no guards, so it would ignore the field anyway
     containerLabels: 1,
     dependsOn: 1,
     deviceCgroupRules: 1,

@@ -7,9 +7,11 @@
  * constraint is worth trying, since it can still refuse.
  */
 
+import { must } from '../base/assert.ts';
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
+import { describeLack, GUARD_RULES, type GuardNeed } from '../model/guards.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
@@ -155,13 +157,17 @@ export interface GroupConstraint {
 }
 
 export function groupConstraintsOf(
-  demand: Pick<Demand, 'architectures' | 'runtime' | 'engine' | 'labels' | 'location' | 'area'>,
+  demand: Pick<
+    Demand,
+    'architectures' | 'runtime' | 'engine' | 'guards' | 'labels' | 'location' | 'area'
+  >,
 ): readonly GroupConstraint[] {
-  const { architectures, area, engine, labels, location, runtime } = demand;
+  const { architectures, area, engine, guards, labels, location, runtime } = demand;
   return [
     ...(architectures.length > 0 ? [architectureConstraint(architectures)] : []),
     typeof runtime === 'string' ? runtimeConstraint(runtime) : variantConstraint(runtime),
     ...(engine === null ? [] : [engineConstraint(engine)]),
+    ...(guards?.needs.map((need) => guardConstraint(need, guards.service)) ?? []),
     ...labels.map(([key, value]) => labelConstraint(key, value)),
     ...(location === null ? [] : [locationConstraint(location)]),
     ...(area === null ? [] : [areaConstraint(area)]),
@@ -205,6 +211,22 @@ function engineConstraint({ alternatives, purpose }: EngineNeed): GroupConstrain
     term: `Docker or Podman for ${purpose}`,
     check: (group) => (group.lacksEngine && !chooseVariant(alternatives, group) ? NO : YES),
     reason: () => `needs Docker or Podman for ${purpose}`,
+  };
+}
+
+/** guards/lack-is-unsuitable */
+function guardConstraint({ alternatives, guard }: GuardNeed, service: number): GroupConstraint {
+  const lackOf = ({ lacksGuards }: SummaryGroup) => lacksGuards?.find((one) => one.guard === guard);
+  return {
+    kind: 'runtime',
+    term: GUARD_RULES[guard].requirement,
+    check: (group) => {
+      const lack = lackOf(group);
+      if (!lack || chooseVariant(alternatives, group)) return YES;
+      if (lack.exempt === null) return MAYBE;
+      return lack.exempt.includes(service) ? YES : NO;
+    },
+    reason: (groups) => describeLack(must(groups.map(lackOf).find(Boolean), 'a lacking guard')),
   };
 }
 

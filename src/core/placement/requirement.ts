@@ -4,10 +4,12 @@
  */
 
 import { isEqual } from '../base/equal.ts';
+import { splitServiceKey } from '../base/parent-key.ts';
 import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
 import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
+import { type GuardNeed, guardNeedsOf, hashOfService } from '../model/guards.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
@@ -18,6 +20,8 @@ import type { Dedication } from './dedication.ts';
 
 export interface Requirement {
   readonly spec: ServiceSpec;
+  /** The key of the service, which nodes may have exempted from a guard. */
+  readonly service?: string | undefined;
   /** The service's namespace, unless it was declared further up. */
   readonly namespace?: string | null | undefined;
   /**
@@ -68,6 +72,8 @@ export interface Demand {
   /** The runtime, or the runtime and the architecture of each variant. */
   readonly runtime: RuntimeName | readonly Variant[];
   readonly engine: EngineNeed | null;
+  /** Null if the spec needs no guard. `service` is the hash of the service's name. */
+  readonly guards: { readonly needs: readonly GuardNeed[]; readonly service: number } | null;
   /** The acceptable architectures, by their canonical names. Empty if any architecture will do. */
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
@@ -97,11 +103,14 @@ export function demandOf(requirement: Requirement): Demand {
   const center = area && { latitude: area.latitude, longitude: area.longitude };
   const location = placement.location?.toLowerCase() ?? null;
   const cluster = placement.cluster ?? null;
+  const needs = guardNeedsOf(spec);
+  const { name } = splitServiceKey(requirement.service ?? '');
   const demand = {
     need: requirementOf(spec),
     namespace: requirement.namespace ?? null,
     runtime: runtimeOf(spec),
     engine: engineNeedOf(spec),
+    guards: needs.length > 0 ? { needs, service: hashOfService(name) } : null,
     architectures: placement.architecture.map(canonicalArchitecture),
     labels: Object.entries(placement.labels),
     area: area && center && { center, radiusKm: area.radiusKm },
@@ -126,6 +135,7 @@ export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
     isSamePlace(before, after) &&
     isEqual(runtimeOf(before), runtimeOf(after)) &&
     (engineNeedOf(after) === null || isEqual(engineNeedOf(before), engineNeedOf(after))) &&
+    guardNeedsOf(after).every((need) => guardNeedsOf(before).some((one) => isEqual(one, need))) &&
     fits(requirementOf(after), requirementOf(before)) &&
     hostPortsOf(after).every((port) => freed.includes(port))
   );

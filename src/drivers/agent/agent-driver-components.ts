@@ -58,6 +58,11 @@ export interface AgentDriverComponents {
   readonly contents: NodeContentsSupport;
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
+  /**
+   * What to upgrade so that the runtime confines developers' containers, or null. Absent on
+   * simulated nodes, which report no guards.
+   */
+  readonly findConfinementRemedy?: (runtime: Runtime) => Promise<string | null>;
   readonly loadFlows?: () => Promise<Flows>;
   /** What is wrong with the address that the node announces, or null. */
   readonly findAddressProblem?: (address: string) => string | null;

@@ -30,6 +30,7 @@ import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
+import { GuardChecks } from '../../services/conditions/node/guard-checks.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -91,6 +92,7 @@ export class AgentDriver {
   readonly holds: VolumeHolds;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
+  readonly #guards: GuardChecks | undefined;
   readonly #surroundings: ContainerSurroundings;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
@@ -139,6 +141,7 @@ export class AgentDriver {
       { ...components, output },
       {
         exited: (id, exit) => this.#exited(id, exit),
+        appearing: async (runtime) => this.#guards?.run(runtime),
         appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
         failed: this.#failed,
       },
@@ -172,6 +175,7 @@ export class AgentDriver {
       isRebooting: () => this.core.rebootPhase === 'stopping',
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
+      findGuardLack: (spec) => this.core.guards.findLack(spec),
       changed: (change) => this.#handle({ type: 'featureStatusChanged', ...change }),
       failed: this.#failed,
     });
@@ -187,6 +191,7 @@ export class AgentDriver {
     const watched = { ...components, core, runtimes: this.#runtimes, workloads: this.workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#conditions = this.#createConditionMonitor();
+    this.#guards = this.#createGuardChecks();
     this.#parentLink = this.#createParentLink();
   }
 
@@ -218,6 +223,7 @@ export class AgentDriver {
     this.#startProbes();
     this.networks.checkEngineRules();
     this.#devices.refresh();
+    if (this.#guards) await this.#guards.run();
     await this.workloads?.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
     await this.#contents.restore();
@@ -271,12 +277,27 @@ export class AgentDriver {
       add('the volumes', 10_000, () => this.#measureDisk()),
       add('the address', 10_000, () => void this.#checkAddress()),
       add('the runtimes', 30_000, () => this.#runtimes.detectMissing().catch(this.#failed)),
+      add('the guards', 30_000, () => this.#guards?.run()),
     ];
     this.#conditions.start();
   }
 
   #uses(runtime: RuntimeName): boolean {
     return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
+  }
+
+  #createGuardChecks(): GuardChecks | undefined {
+    const { findConfinementRemedy, networkRules } = this.#components;
+    if (!findConfinementRemedy) return undefined;
+    const containers = async (appearing?: Runtime) => {
+      const runtime =
+        appearing?.name === 'container' ? appearing : this.#runtimes.find('container');
+      return runtime ? findConfinementRemedy(runtime) : null;
+    };
+    return new GuardChecks({
+      checks: { ports: () => networkRules.findObstacle(), containers },
+      checked: (lacking) => this.#handle({ type: 'guardsChecked', lacking }),
+    });
   }
 
   #createConditionMonitor(): ConditionMonitor {
@@ -292,6 +313,7 @@ export class AgentDriver {
   #inspect(): ConditionFindings {
     const { meter, unlimitedRuntimes = [], volumes } = this.#components;
     const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
+    const openPorts = this.networks.describeOpenPorts();
     const oldDns = this.#surroundings.describeOutdatedDns();
     return {
       // After an error, a file system may refuse writes without calling itself read-only.
@@ -300,6 +322,7 @@ export class AgentDriver {
       ...meter.inspect?.(),
       ...(badAddress && { AddressMissing: badAddress }),
       ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
+      ...(openPorts !== undefined && { Unguarded: openPorts }),
       ...(oldDns !== null && { DnsOutdated: oldDns }),
       ...(this.#lacksDockerRules && {
         DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
@@ -336,6 +359,7 @@ export class AgentDriver {
       ...this.#components.services,
       rules: this.#components.networkRules,
       pickPort: () => this.ports.pickForListener(),
+      mayStayOpen: (instance) => this.core.guards.isExempt('ports', instance),
       running: () => this.core.running,
       socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,

@@ -28,6 +28,7 @@ test.each([
       { logger, runtimes: [runtime], output },
       {
         exited: (_id, { reason }) => reasons.push(reason),
+        appearing: async () => undefined,
         appeared: () => undefined,
         failed: (error) => {
           throw error;

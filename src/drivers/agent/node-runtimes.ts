@@ -21,6 +21,8 @@ export interface NodeRuntimesComponents {
 }
 
 export interface NodeRuntimesListener extends RuntimeListener {
+  /** Called before `appeared`, so that no runtime is offered before its guards are known. */
+  appearing(runtime: Runtime): Promise<void>;
   /** Called when `runtime` has become available, with the instances that it already had. */
   appeared(runtime: RuntimeName, found: readonly RecoveredInstance[]): void;
   failed(error: Error): void;
@@ -80,6 +82,7 @@ export class NodeRuntimes {
     for (const runtime of this.#runtimes.values()) {
       if (this.#available.has(runtime.name)) continue;
       const { available, detail } = await runtime.detect();
+      if (available) await this.#listener.appearing(runtime);
       const found = available ? await this.#list(runtime) : null;
       if (found === null) continue;
       this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime is available');

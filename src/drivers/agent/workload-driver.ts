@@ -32,6 +32,7 @@ export interface WorkloadHost {
   /** The capacity that instances leave free. */
   readonly free: () => ResourceVector;
   readonly instanceTenants: () => Agent['tenants'];
+  readonly findGuardLack: Agent['guards']['findLack'];
   /** Sets what the workloads reserve, and what the node reports about them to its parent. */
   changed(change: Omit<Extract<AgentInput, { type: 'featureStatusChanged' }>, 'type'>): void;
   /** Makes the process exit. */

@@ -10,6 +10,7 @@ import { FileStartNotes } from '../../adapters/file-store/start-notes.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { OsHostPorts } from '../../adapters/native/host-ports.ts';
 import { httpProbe } from '../../adapters/native/http-probe.ts';
+import { findConfinementRemedy } from '../../adapters/native/linux/confinement.ts';
 import {
   createJavaScriptRuntime,
   createWasmRuntime,
@@ -285,6 +286,7 @@ async function createDriver(
       services,
       migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
+      findConfinementRemedy,
       loadDockerRules: () => loadDockerRules(machine.uid),
       loadFlows: async () => (await import('../../adapters/oci/networks/netfilter.ts')).kernelFlows,
       findAddressProblem,

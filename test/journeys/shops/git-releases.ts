@@ -53,7 +53,8 @@ export class GitReleases {
     const { application, chain, scratch } = this.#journey;
     await chain.network.forwardToTest(HQ, this.#server.port);
     await application.allowEvidenceMount();
-    await chain.tryTendril('user', 'create', USER, '--role', 'developer', '--namespace', 'default');
+    // The boxes have Debian 12's runc, on which a developer's containers do not start.
+    await chain.tryTendril('user', 'create', USER, '--role', 'admin', '--namespace', 'default');
     const manifests = this.#server.sourceManifests(PROJECT, {
       repository: this.#repository.url,
       user: USER,

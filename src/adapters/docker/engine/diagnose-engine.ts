@@ -29,8 +29,9 @@ export async function diagnoseEngine(env: Variables): Promise<EngineDiagnosis> {
   const http = new EngineHttp(path);
   try {
     const reply = await http.call({ method: 'GET', path: '/version', idleTimeoutMs: TIMEOUT_MS });
-    const { name, warning } = chooseVersion(parseReply(versionSchema, succeeded(reply).text));
-    return { finding: `${name} at ${place}`, ...(warning && { advice: warning }) };
+    const { name, unsafeRunc } = chooseVersion(parseReply(versionSchema, succeeded(reply).text));
+    const advice = `runc ${unsafeRunc} cannot confine a container (CVE-2025-31133), so this node accepts no new containers from developers. Upgrade runc to 1.3.3 or later, or use the built-in container backend.`;
+    return { finding: `${name} at ${place}`, ...(unsafeRunc && { advice }) };
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
     if (error.code === 'unavailable')

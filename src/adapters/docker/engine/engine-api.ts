@@ -112,7 +112,7 @@ export class EngineApi {
    * new.
    */
   version(): Promise<EngineVersion> {
-    this.#version ??= this.#askVersion().catch((error: unknown) => {
+    this.#version ??= this.askVersion().catch((error: unknown) => {
       this.#version = null;
       throw error;
     });
@@ -337,7 +337,8 @@ export class EngineApi {
     return `/v${(await this.version()).api}${path}`;
   }
 
-  async #askVersion(): Promise<EngineVersion> {
+  /** Bypasses the cache, because runc can be upgraded while the engine runs. */
+  async askVersion(): Promise<EngineVersion> {
     const answer = parseReply(
       versionSchema,
       succeeded(await this.#http.call({ method: 'GET', path: '/version' })).text,

@@ -14,5 +14,5 @@ it.each([
   ['OCI Runtime (crun)', 'crun version 1.2.1', false],
 ])('%s %j is vulnerable: %s', (Name, Version, isVulnerable) => {
   const response = { Version: '20.10.24', ApiVersion: '1.41', Components: [{ Name, Version }] };
-  expect(chooseVersion(response).warning !== undefined).toBe(isVulnerable);
+  expect(chooseVersion(response).unsafeRunc !== undefined).toBe(isVulnerable);
 });

@@ -16,8 +16,8 @@ export interface EngineVersion {
   readonly isPodman: boolean;
   /** The API version that both sides support, such as `1.41`. */
   readonly api: string;
-  /** Set if containers can escape from the engine's runc (ADR 0147). */
-  readonly warning?: string | undefined;
+  /** The version of the engine's runc, if containers can escape from it (ADR 0147). */
+  readonly unsafeRunc?: string | undefined;
 }
 
 /**
@@ -40,16 +40,14 @@ export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVer
       `${name} requires API ${answer.MinAPIVersion} or later, but Tendril supports ${NEWEST_API.join('.')}`,
     );
   const api = (isOlder(newest, NEWEST_API) ? newest : NEWEST_API).join('.');
-  return { name, isPodman, api, warning: describeUnsafeRunc(answer) };
+  return { name, isPodman, api, unsafeRunc: findUnsafeRunc(answer) };
 }
 
 /** CVE-2025-31133 was fixed in runc 1.2.8, 1.3.3 and 1.4.0-rc.3. */
-function describeUnsafeRunc({ Components }: z.output<typeof versionSchema>): string | undefined {
+function findUnsafeRunc({ Components }: z.output<typeof versionSchema>): string | undefined {
   const runc = Components?.find(({ Name }) => /\brunc\b/.test(Name));
   const [version = ''] = /\d{1,3}\.\d{1,3}\.\d{1,3}(-rc\.\d)?/.exec(runc?.Version ?? '') ?? [];
-  return /^1\.([01]\.\d+|2\.[0-7]|3\.[0-2]|4\.0-rc\.[12])\b/.test(version)
-    ? `runc ${version} lets anyone who may deploy containers become root on this machine, unless your distribution has patched CVE-2025-31133. Upgrade to a stable release of runc, 1.3.3 or later, or use the built-in container backend.`
-    : undefined;
+  return /^1\.([01]\.\d+|2\.[0-7]|3\.[0-2]|4\.0-rc\.[12])\b/.test(version) ? version : undefined;
 }
 
 function parseApiVersion(text: string): ApiVersion {

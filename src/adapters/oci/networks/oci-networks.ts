@@ -269,8 +269,7 @@ export class OciNetworks implements NetworkProvider {
     };
     const isFiltered = wantsSourceFilter(spec) && (await request.filterSources?.(filter));
     const client = hasOwnNetwork(spec) ? clientOfMember(member) : { uid: null };
-    const warning = await request.network?.admit(client ?? { address: NO_ADDRESS });
-    if (warning) request.onWarning?.(warning);
+    await request.network?.admit(client ?? { address: NO_ADDRESS });
     if (spec.ports.length > 0 && isOnlyOnInternalNetworks(spec))
       request.onWarning?.('only its networks can reach its ports, because all are internal');
     return isFiltered === true;

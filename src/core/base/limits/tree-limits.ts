@@ -25,6 +25,11 @@ export const treeLimits = {
   summaryNodes: 512,
   /** The conditions of nodes that one summary lists. Keeps a cluster's summary small. */
   summaryConditions: 16,
+  /**
+   * The services that a group of nodes lists as exempt from a guard. Keeps summaries small. With
+   * more, every service is tried, and the node decides.
+   */
+  summaryExemptions: 64,
   /** The length of a condition's description. Keeps summaries and events small. */
   conditionLength: 120,
   /**

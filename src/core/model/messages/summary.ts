@@ -57,6 +57,17 @@ const reclaimableLevelSchema = z.strictObject({
 });
 export type ReclaimableLevel = z.output<typeof reclaimableLevelSchema>;
 
+/** A guard that nodes lack (guards.ts). */
+const guardLackSchema = z.strictObject({
+  /** Not an enum, so that a newer node can report a guard that its parent does not know yet. */
+  guard: z.string().check(z.regex(/^[a-z]{1,32}$/)),
+  /** What to install or change on the node. */
+  remedy: boundedString(limits.conditionLength).check(z.regex(/^\P{Cc}*$/u)),
+  /** Hashes of the services that may run there nevertheless. Null if there are too many. */
+  exempt: z.nullable(z.array(z.int()).check(maxItems(limits.summaryExemptions))),
+});
+export type GuardLack = z.output<typeof guardLackSchema>;
+
 /**
  * Nodes with equal properties, and a histogram of their free resources. In a large cluster, some
  * properties can differ between the nodes of a group: they are `UNCLEAR`.
@@ -68,6 +79,8 @@ const groupSchema = z.strictObject({
   runtimes: z.array(boundedString(32)).check(maxItems(16)),
   /** Set if all nodes have the built-in container backend instead of an engine. */
   lacksEngine: z.optional(z.literal(true)),
+  /** The guards that all nodes lack. Absent if there are none. */
+  lacksGuards: z.optional(z.array(guardLackSchema).check(maxItems(8))),
   /** The labels that all nodes have. */
   labels: labelsSchema,
   /**

@@ -382,6 +382,11 @@ const common = {
    * of instances.
    */
   selfOrganising: z.optional(selfOrganisingSchema),
+  /**
+   * Set if a developer has applied the containers of this spec, which then need a node that can
+   * confine them. The orchestrator replaces any value in a manifest.
+   */
+  confined: z.optional(z.literal(true)),
   /** The time between SIGTERM and SIGKILL when an instance is stopped. */
   stopGrace: z._default(durationSchema, DEFAULT_STOP_GRACE_MS),
 };

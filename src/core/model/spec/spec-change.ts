@@ -80,6 +80,7 @@ export function programOf({
   application,
   autoscale,
   backup,
+  confined,
   replicas,
   update,
   rollout,

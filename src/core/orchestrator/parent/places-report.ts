@@ -40,7 +40,8 @@ export function stateOfPlaces(
   const { observations, state } = context;
   const generation = wantedGeneration(service, assignment);
   const kept = state.instancesOfAssignment(assignment.id).filter(({ leaving }) => leaving === null);
-  if (kept.length === 0) return stateWithoutInstances(wantedSpec(service, assignment), context);
+  if (kept.length === 0)
+    return stateWithoutInstances(service.key, wantedSpec(service, assignment), context);
   const isPresent = (instance: InstanceRecord) => instance.generation === generation;
   const isDone = (one: InstanceRecord) =>
     isPresent(one) &&
@@ -133,12 +134,16 @@ function describeWarnings(instances: readonly InstanceRecord[], context: ViewCon
   return reportedReason([...warnings.values()].join('; '));
 }
 
-function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesReport {
+function stateWithoutInstances(
+  service: string,
+  spec: ServiceSpec,
+  context: ViewContext,
+): PlacesReport {
   const blank = { state: 'SCHEDULED_CLUSTER', restarts: 0 } as const;
   const names = [...context.state.children.keys()];
   const unavailable = names.find((name) => !isAvailable(context, name));
   if (unavailable === undefined)
-    return { ...blank, endpoints: [], reason: explainNoInstance(spec, context) };
+    return { ...blank, endpoints: [], reason: explainNoInstance(service, spec, context) };
   const reason = explainUnavailable(context, unavailable);
   return { ...blank, endpoints: [], reason, isDeferred: true };
 }

@@ -1,11 +1,14 @@
 /** The API routes for task runs. */
+
 import type * as z from 'zod/mini';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
 import { list, outcomeSchema } from '../../../api/schemas.ts';
+import type { Principal } from '../../../core/access/principal.ts';
 import { fullName, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import { resolveSpec } from '../../../core/kinds/resolve-names.ts';
+import { withSender } from '../../../core/kinds/service/complete-programs.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome } from '../../../core/model/requests.ts';
 import { runViewSchema } from '../core/run-view.ts';
@@ -97,7 +100,8 @@ function writeRoutes(api: Api): void {
         errors: ['not_found', 'conflict', 'limit_reached'],
       },
     },
-    (request): Promise<RequestOutcome> => submit(request, submissionOf(request.body.runs)),
+    (request): Promise<RequestOutcome> =>
+      submit(request, submissionOf(request.body.runs, request.backend.principal)),
   );
 
   api.post(
@@ -123,6 +127,7 @@ function writeRoutes(api: Api): void {
  */
 function submissionOf(
   runs: z.output<typeof submitRunsBodySchema>['runs'],
+  sender: Principal,
 ): Extract<ClientRequest, { type: 'submitRuns' }> {
   const places = new Map<string, number>();
   const works: TaskWork[] = [];
@@ -134,7 +139,12 @@ function submissionOf(
   };
   return {
     type: 'submitRuns',
-    runs: runs.map(resolveRun).map(({ spec, ...run }) => ({ ...run, work: spec && placeOf(spec) })),
+    runs: runs
+      .map(resolveRun)
+      .map(({ spec, ...run }) => ({
+        ...run,
+        work: spec && placeOf(withSender(spec, sender, run.name)),
+      })),
     works,
   };
 }

@@ -128,6 +128,7 @@ export interface NodeTasksInit {
   readonly free: () => ResourceVector;
   /** The node's instances, or null if the node isolates processes. */
   readonly instanceTenants: () => readonly Tenant[] | null;
+  readonly findGuardLack?: (spec: Assignment['spec']) => string | null;
   readonly holds: () => readonly VolumeHold[];
   readonly isRebooting: () => boolean;
   /** The number of finished tasks whose output the node keeps. */
@@ -369,13 +370,16 @@ export class NodeTasks {
    * Enforces host-access/single-tenant-node. A task waits for another namespace's tasks to finish,
    * but is refused if that namespace has instances here, because instances do not finish.
    */
-  #admit({ id, spec: { runtime } }: Assignment): boolean {
+  #admit({ id, spec }: Assignment): boolean {
     const instances = this.#init.instanceTenants();
-    if (instances === null) return true;
-    const tenant = { scope: scopeOfAttempt(id), runtime };
-    if (!hasOtherTenant(tenant, instances)) return !hasOtherTenant(tenant, this.tenants);
+    const tenant = { scope: scopeOfAttempt(id), runtime: spec.runtime };
+    const reason =
+      instances && hasOtherTenant(tenant, instances)
+        ? OTHER_TENANT
+        : this.#init.findGuardLack?.(spec); // guards/lack-is-unsuitable
+    if (!reason) return instances === null || !hasOtherTenant(tenant, this.tenants);
     this.#waiting.delete(id);
-    this.#report(id, { outcome: 'refused', reason: OTHER_TENANT });
+    this.#report(id, { outcome: 'refused', reason });
     return false;
   }
 

@@ -5,6 +5,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
+import type { GuardLack, SummaryGroup } from '../../../core/model/messages/summary.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
@@ -242,8 +243,16 @@ export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
       (group) =>
         (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&
         !(group.lacksEngine && demand.enginePurpose) &&
+        !findLackingGuard(group, demand) &&
         fits(need, group.largest) &&
         mayMatch(select, group, child),
     )
   );
+}
+
+export function findLackingGuard(
+  { lacksGuards }: SummaryGroup,
+  { guards }: TaskDemand,
+): GuardLack | undefined {
+  return guards && lacksGuards?.find(({ guard }) => guards.some((one) => one === guard));
 }

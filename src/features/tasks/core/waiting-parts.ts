@@ -8,6 +8,7 @@ import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
+import { type Guard, guardNeedsOf } from '../../../core/model/guards.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
@@ -28,6 +29,7 @@ export interface TaskDemand {
   readonly runtime: RuntimeName;
   /** What the program needs a container engine for, if anything. */
   readonly enginePurpose?: string | undefined;
+  readonly guards?: readonly Guard[] | undefined;
   readonly select: Selector;
   /** The protocol version that the child needs. */
   readonly since: number;
@@ -66,12 +68,14 @@ function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {
   const { program, rules } = work;
   // The selector was validated when the task was submitted.
   const select = parseSelector(rules.select ?? '');
+  const guards = guardNeedsOf(program).map(({ guard }) => guard);
   const demand = {
     namespace,
     need: requirementOf(program),
     charge: chargeOf(program),
     runtime: program.runtime,
     enginePurpose: engineNeedOf(program)?.purpose,
+    guards: guards.length > 0 ? guards : undefined,
     select: select.ok ? select.value : [],
     since: sinceOfSpec(program),
   };

@@ -53,6 +53,7 @@ function driverOf(
       volumes: { lend: async () => [], programEnded: async () => {} },
       holds: () => [],
       isRebooting: () => false,
+      findGuardLack: () => null,
       instanceTenants: () => null,
       changed: ({ status }) => {
         const report = status.tasks?.get(ID);

@@ -1,7 +1,9 @@
 /** `tendril doctor NODE`: the results of the checks that the node repeats every 10 s. */
+
 import type { Check } from '../../../cli/doctor/check.ts';
 import { formatChildState } from '../../../core/model/child-state.ts';
 import { CONDITION_RULES, ruleOf } from '../../../core/model/conditions.ts';
+import { describeLack } from '../../../core/model/guards.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 
 const CONNECTED: readonly ChildView['state'][] = ['ready', 'cordoned', 'draining', 'free'];
@@ -13,6 +15,12 @@ export function checksOfNode({ state, summary }: ChildView): Check[] {
     const result = severity === 'fault' ? 'fail' : 'warn';
     return { name, result, finding: condition.detail, advice };
   });
+  for (const lack of summary?.groups[0]?.lacksGuards ?? []) {
+    const finding = `the node ${describeLack(lack)}`;
+    const advice = 'Until then, the node accepts no new service or task that needs this.';
+    if (!conditions.some(({ detail }) => detail === finding))
+      found.push({ name: CONDITION_RULES.Unguarded.check, result: 'warn', finding, advice });
+  }
   if (!CONNECTED.includes(state)) {
     const finding = `the node is ${formatChildState(state)}, so its checks are out of date`;
     const advice = 'Check its power and its network.';

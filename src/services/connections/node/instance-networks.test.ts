@@ -33,6 +33,7 @@ async function startNode(
   let port = 5000;
   const firewall = {
     isIntact: true,
+    mayStayOpen: false,
     checks: 0,
     restored: 0,
     bridge: null as ContainerBridge | null,
@@ -97,6 +98,7 @@ async function startNode(
     engine: () => ({ bridge: async () => firewall.bridge }),
     hasContainers: () => firewall.bridge !== null,
     onDockerRules: (areMissing) => firewall.dockerReports.push(areMissing),
+    mayStayOpen: () => firewall.mayStayOpen,
     onRestored: () => firewall.restored++,
     store: new MemoryStore(on),
     hostAddress: async (runtime) => (runtime === 'container' ? GATEWAY : null),
@@ -191,12 +193,15 @@ it('forgets an instance at the next attempt if the disk is full', async () => {
   expect(await startNode(machine)).toMatchObject({ listening: [] });
 });
 
-it('says which ports stay open on a machine without rules', async () => {
-  const { networks } = await startNode(disk(), 'nft is not installed');
-  expect(await networks.open(ofProcess, { http: 80 })).toEqual({
-    warning: 'this node cannot close port http: nft is not installed',
+it('refuses to close a port on a machine without rules, unless it may stay open', async () => {
+  const { firewall, networks } = await startNode(disk(), 'nft is not installed');
+  await expect(networks.open(ofProcess, { http: 80 })).rejects.toMatchObject({
+    code: 'node_unsuitable',
+    message: expect.stringContaining('cannot close ports: nft is not installed'),
   });
-  expect(await networks.open(ofContainer, {})).toEqual({ warning: undefined });
+  firewall.mayStayOpen = true;
+  expect(await networks.open(ofProcess, { http: 80 })).toEqual({});
+  expect(await networks.open(ofContainer, {})).toEqual({});
   expect(networks.variablesOf('c-1').ORDER_DB_ADDRESS).toBe(`${GATEWAY}:5001`);
 });
 

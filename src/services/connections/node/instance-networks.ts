@@ -19,6 +19,7 @@ import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { describeLack } from '../../../core/model/guards.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
@@ -88,20 +89,22 @@ export interface InstanceNetworksComponents
   readonly store: Store;
   /** See `Runtime`. Null if the runtime's instances use the host network. */
   readonly hostAddress: (runtime: RuntimeName) => Promise<string | null>;
+  /** Whether guards/earlier-use-continues lets the instance run with open ports. */
+  readonly mayStayOpen: (instance: Assignment) => boolean;
   /** Called after rules that another program had removed or changed have been restored. */
   readonly onRestored: () => void;
 }
 
 export interface OpenedNetwork {
   readonly network?: InstanceNetwork | undefined;
-  /** Describes any part of the instance's network setup that this node cannot provide. */
-  readonly warning?: string | undefined;
 }
 
 export class InstanceNetworks {
   readonly #components: InstanceNetworksComponents;
   readonly #services: ServiceProxy;
   readonly #instances = new Map<string, Omit<InstanceRules, 'services'>>();
+  /** Why ports are reachable at the own addresses of running containers, by instance. */
+  readonly #openPorts = new Map<string, string>();
   readonly #budget = new FirewallBudget();
   readonly #queue = new SerialQueue();
   /** The next write of the rules, which has not begun yet. */
@@ -187,6 +190,11 @@ export class InstanceNetworks {
     return closed.some((one) => one.protocol === protocol && one.port === port);
   }
 
+  /** The warning for a node on which a container runs with ports that could not be closed. */
+  describeOpenPorts(): string | undefined {
+    return this.#openPorts.values().next().value;
+  }
+
   /** Whether the listener for a used service has this port, or is waiting to get it back. */
   hasListenerOn(port: number): boolean {
     return this.#services.clients.some((id) =>
@@ -239,7 +247,7 @@ export class InstanceNetworks {
     if (this.#isClosed || this.#instances.get(id) !== rules) return;
     const { address, startsIn, subnets } = rules.client;
     if (client !== null || startsIn || (subnets && address === null))
-      await this.#admit(id, client ?? { address: null }, rules.closed);
+      await this.#admit(id, client ?? { address: null }, rules.closed, true);
     // Some engines give a running container no address.
     else if (address !== null) this.exited(id);
   }
@@ -249,6 +257,7 @@ export class InstanceNetworks {
    * another container, which must not inherit the closed ports or the access to services.
    */
   exited(id: string): void {
+    this.#openPorts.delete(id);
     const rules = this.#instances.get(id);
     if (!rules || 'uid' in rules.client || rules.client.address === NO_ADDRESS) return;
     this.#instances.set(id, { ...rules, client: { address: NO_ADDRESS } });
@@ -256,14 +265,15 @@ export class InstanceNetworks {
   }
 
   /**
-   * Sets the instance's firewall rules. Returns a warning if its ports remain reachable at the
-   * container's own address.
+   * Sets the instance's firewall rules. If its ports remain reachable at the container's own
+   * address, it rejects unless `mayStayOpen`.
    */
   async #admit(
     id: string,
     client: Client,
     closed: readonly ClosedPort[],
-  ): Promise<string | undefined> {
+    mayStayOpen: boolean,
+  ): Promise<void> {
     const sourceFilter = this.#instances.get(id)?.sourceFilter;
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
     const isRunningContainer =
@@ -271,7 +281,6 @@ export class InstanceNetworks {
     const { routing } = this.#components.rules;
     const needsDevices = isRunningContainer && routing && this.#services.listenersOf(id).size > 0;
     let admitted = client;
-    let problem: string | null = null;
     if (isRunningContainer && (inside.length > 0 || needsDevices)) {
       // Keep the start-up rules in place until the container has rules in its own network
       // namespace.
@@ -285,15 +294,18 @@ export class InstanceNetworks {
       const meanwhile = { client: starting, closed, sourceFilter };
       this.#instances.set(id, meanwhile);
       const finding = needsDevices ? routing.findDevices(client).catch(() => kept) : undefined;
-      if (inside.length > 0) problem = await this.#components.rules.closeInside(client, closed);
+      const problem =
+        inside.length > 0 ? await this.#components.rules.closeInside(client, closed) : null;
       const devices = await finding;
-      if (this.#instances.get(id) !== meanwhile) return undefined; // it has exited
+      if (this.#instances.get(id) !== meanwhile) return; // it has exited
+      if (problem !== null) {
+        if (!mayStayOpen) throw refuseOpenPorts(problem);
+        this.#openPorts.set(id, `the node ${describeLack({ guard: 'ports', remedy: problem })}`);
+      }
       if (devices) admitted = { ...client, devices };
     }
     this.#instances.set(id, { client: admitted, closed, sourceFilter });
     await Promise.all([this.#save(), this.#writeRules()]);
-    if (problem === null) return undefined;
-    return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
   }
 
   /** See `StartRequest`. */
@@ -359,10 +371,15 @@ export class InstanceNetworks {
     const networks = joinedNetworksOf(spec).length;
     this.#budget.reserve(id, { closedPorts: closed.length, networks, uses: spec.uses.length });
     const problem = await this.#components.rules.findObstacle();
+    const mayStayOpen = closed.length === 0 || this.#components.mayStayOpen(assignment);
+    if (problem !== null && !mayStayOpen) throw refuseOpenPorts(problem);
     if (problem === null && spec.uses.some(({ allPorts }) => allPorts))
       await this.#requireKeptPorts();
     await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
-    if (problem !== null) return { warning: this.#warn(problem, assignment) };
+    if (problem !== null) {
+      if (spec.uses.length > 0) this.#warnOfNames(problem);
+      return {};
+    }
     // A program often keeps its first connections, so they must not end up in the proxy.
     await this.#locateTargets(this.#usesOf(id));
     const places = this.#services.placesOf(id);
@@ -373,7 +390,7 @@ export class InstanceNetworks {
     );
     const network: InstanceNetwork = {
       hosts: Object.fromEntries(hosts),
-      admit: (client) => this.#admit(id, client, closed),
+      admit: (client) => this.#admit(id, client, closed, mayStayOpen),
     };
     return { network };
   }
@@ -398,6 +415,7 @@ export class InstanceNetworks {
 
   /** Removes the instance's network setup. The caller must retry if this fails. */
   async remove(id: string): Promise<void> {
+    this.#openPorts.delete(id);
     const rules = this.#instances.get(id);
     if (rules) {
       this.#instances.delete(id);
@@ -432,17 +450,12 @@ export class InstanceNetworks {
       );
   }
 
-  /** Returns a warning for the instance's users if its ports cannot be closed. */
-  #warn(problem: string, { spec }: Assignment): string | undefined {
-    if (spec.uses.length > 0 && !this.#hasWarned) {
-      this.#hasWarned = true;
-      const message =
-        'used services cannot be resolved by name; instances must read their addresses from the environment';
-      this.#components.logger.warn({ problem }, message);
-    }
-    const open = spec.ports.filter(({ reach }) => reach !== 'network');
-    if (open.length === 0) return undefined;
-    return `this node cannot close port ${open.map(({ name }) => name).join(', ')}: ${problem}`;
+  #warnOfNames(problem: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const message =
+      'used services cannot be resolved by name; instances must read their addresses from the environment';
+    this.#components.logger.warn({ problem }, message);
   }
 
   async #choosePlace(spec: PlainSpec, hasRules: boolean): Promise<ServicePlace> {
@@ -517,6 +530,11 @@ export class InstanceNetworks {
     const text = JSON.stringify(Object.fromEntries(this.#instances));
     await writeWithSpare(this.#components.store, DOCUMENT, new TextEncoder().encode(text));
   }
+}
+
+/** guards/lack-is-unsuitable */
+function refuseOpenPorts(remedy: string): CodedError {
+  return new CodedError('node_unsuitable', `it ${describeLack({ guard: 'ports', remedy })}`);
 }
 
 function routesText(uses: readonly RoutedUse[]): string {

@@ -10,8 +10,7 @@ import type { InstanceNetworks } from './instance-networks.ts';
 export function createNetworkHook(networks: InstanceNetworks, retries: Retries): InstanceHook {
   return {
     prepare: async (request) => {
-      const { network, warning } = await networks.open(request.assignment, request.hostPorts);
-      if (warning !== undefined) request.onWarning?.(warning);
+      const { network } = await networks.open(request.assignment, request.hostPorts);
       return {
         ...request,
         network,

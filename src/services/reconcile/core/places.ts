@@ -16,6 +16,7 @@
 
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
+import { describeLack, guardNeedsOf } from '../../../core/model/guards.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
@@ -75,9 +76,10 @@ export class PlaceFinder {
     candidateOf: (child: string) => Candidate | undefined,
     replaced?: ReadonlySet<string>,
   ): Places {
-    // A member that needs an engine gets a waiting instance. If it were skipped, a site would
-    // switch to the rest of the release, and stop the members that it replaces.
-    const demanded = spec.application && given.demand.engine ? withoutEngine(given) : given;
+    // A member that needs an engine or a guard gets a waiting instance. If it were skipped, a site
+    // would switch to the rest of the release, and stop the members that it replaces.
+    const { engine, guards } = given.demand;
+    const demanded = spec.application && (engine || guards) ? onAnyBackend(given) : given;
     const places = new Map<string, PlaceState>();
     const waiting: { place: string; isNode: boolean }[] = [];
     let hasSuitableNode = false;
@@ -114,8 +116,8 @@ export class PlaceFinder {
   }
 }
 
-function withoutEngine(demanded: PlacementDemand): PlacementDemand {
-  const demand = { ...demanded.demand, engine: null };
+function onAnyBackend(demanded: PlacementDemand): PlacementDemand {
+  const demand = { ...demanded.demand, engine: null, guards: null };
   const constraints = groupConstraintsOf(demand);
   return { ...demanded, text: `any backend ${demanded.text}`, demand: { ...demand, constraints } };
 }
@@ -173,8 +175,13 @@ export function matchPlaces(plan: ServicePlan): void {
  * Why a site has no instance of its parent's service. The site reports each new assignment before
  * it has placed an instance, and must not blame its nodes for that.
  */
-export function explainNoInstance(spec: ServiceSpec, { observations, state }: ViewContext): string {
-  const demand = demandOf({ spec, tieBreaker: '', inside: [state.name] });
+export function explainNoInstance(
+  service: string,
+  spec: ServiceSpec,
+  context: ViewContext,
+): string {
+  const { observations, state } = context;
+  const demand = demandOf({ spec, service, tieBreaker: '', inside: [state.name] });
   const available = {
     connected: true,
     cordoned: false,
@@ -187,11 +194,11 @@ export function explainNoInstance(spec: ServiceSpec, { observations, state }: Vi
     if (summary && suitsAvailableNode(demand, { ...child, summary }))
       return 'waiting for placement';
   }
-  return explainNoPlace(spec);
+  return explainNoPlace(spec, context);
 }
 
 /** Why a service has no place at all. */
-export function explainNoPlace(spec: ServiceSpec): string {
+export function explainNoPlace(spec: ServiceSpec, { observations }: ViewContext): string {
   const runtime = spec.runtime ?? spec.variants.map(nameOfVariant).join(' or ');
   const devices = Object.entries(spec.resources.devices ?? {});
   const needs = [
@@ -200,5 +207,11 @@ export function explainNoPlace(spec: ServiceSpec): string {
   ];
   const engine = engineNeedOf(spec);
   const note = engine ? `; it needs Docker or Podman for ${engine.purpose}` : '';
+  for (const { guard } of guardNeedsOf(spec))
+    for (const [name, { summary }] of observations.children) {
+      const lacks = summary?.groups.flatMap(({ lacksGuards = [] }) => lacksGuards);
+      const lack = lacks?.find((one) => one.guard === guard);
+      if (lack) return reportedReason(`no eligible node; ${name} ${describeLack(lack)}${note}`);
+    }
   return reportedReason(`no eligible node has ${needs.join(' and ')}${note}`);
 }

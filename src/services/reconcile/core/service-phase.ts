@@ -169,7 +169,7 @@ function phaseOfActive(
   if (spec.selfOrganising && wanted === 0 && kept.length === 0)
     return { phase: 'RUNNING', reason: NO_USERS };
   if (isEverywhere && wanted === 0) {
-    const reason = explainWaitingCopies(service, context) || explainNoPlace(spec);
+    const reason = explainWaitingCopies(service, context) || explainNoPlace(spec, context);
     return { phase: 'REQUESTED', reason };
   }
   const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };

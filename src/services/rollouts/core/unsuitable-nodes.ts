@@ -32,15 +32,20 @@ import { currentVersion, isFallback } from './versions.ts';
 
 export type SuitabilityContext = Pick<ViewContext, 'observations' | 'state'>;
 
-/** Whether the node lacks the runtime, the devices or the total capacity that the spec needs. */
+/** Whether the node lacks the runtime, a guard, a device or the total capacity that the spec needs. */
 function isUnsuitable(
   { observations }: SuitabilityContext,
-  name: string,
+  { child, service }: InstanceRecord,
   spec: ServiceSpec,
 ): boolean {
+  const name = child ?? '';
   const node = observations.children.get(name)?.summary?.groups[0];
   if (!node) return false;
-  const { constraints, need } = demandOf({ spec: specForPlacement(spec, ''), tieBreaker: '' });
+  const { constraints, need } = demandOf({
+    spec: specForPlacement(spec, ''),
+    service,
+    tieBreaker: '',
+  });
   const lacksRuntime = constraints.some(
     ({ check, kind }) => kind === 'runtime' && check(node, { kind: 'node', name }) === NO,
   );
@@ -69,10 +74,7 @@ export function awaitsSuitableNode(context: SuitabilityContext, instance: Instan
  * has lost a device or a runtime, and will need its capacity again after the repair.
  */
 export function suitsOnlyUndoneVersion(context: SuitabilityContext, old: InstanceRecord): boolean {
-  return (
-    cannotRollBack(context, old) &&
-    !isUnsuitable(context, old.child ?? '', context.state.specOf(old))
-  );
+  return cannotRollBack(context, old) && !isUnsuitable(context, old, context.state.specOf(old));
 }
 
 function cannotRollBack(context: SuitabilityContext, old: InstanceRecord): boolean {
@@ -84,7 +86,7 @@ function cannotRollBack(context: SuitabilityContext, old: InstanceRecord): boole
   // An instance that is free to move waits for capacity elsewhere, not for this node.
   const isTied = place !== undefined || isBoundToData(state, old);
   if (!isTied || state.successorOf(id)?.child || !isRolledBack(state, service, old)) return false;
-  if (!isUnsuitable(context, child, currentSpecOf(service))) return false;
+  if (!isUnsuitable(context, old, currentSpecOf(service))) return false;
   // `recreate` promises that two versions never run at once, so it cannot skip a node.
   return !someMember(context, service, isRecreated);
 }

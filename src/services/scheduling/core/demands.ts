@@ -56,10 +56,11 @@ export class DemandCache {
     const ownPolicy = near ? 'nearest' : spec.placement.policy;
     const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
-    const { constraints, engine, exclude, namespace, ...compared } = demand;
+    const { constraints, engine, exclude, guards, namespace, ...compared } = demand;
     // placer/deterministic-choice
     const tieBreaker = `${policy} ${JSON.stringify(compared)}`;
-    const text = `${namespace ?? ''} ${tieBreaker}${engine ? JSON.stringify(engine) : ''}`;
+    const abilities = engine || guards ? JSON.stringify([engine, guards]) : '';
+    const text = `${namespace ?? ''} ${tieBreaker}${abilities}`;
     const isOwnPolicy = ownPolicy !== undefined;
     const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker } };
     if (isLasting) this.#known.set(spec, { service: place.service, demanded });
@@ -76,6 +77,7 @@ export class DemandCache {
     const isNodeHere = this.#state.children.get(placement.node ?? '')?.record.kind === 'node';
     return {
       spec: { ...spec, placement },
+      service,
       namespace: ownNamespaceOf(service),
       tieBreaker: '',
       inside: [this.#state.name],

@@ -41,8 +41,8 @@ export function withoutPatches<Spec extends ServiceSpec>(spec: Spec): Spec {
   return rest as Spec; // the field is optional
 }
 
-/** The fields that a patch does not replace as a whole. */
-const OTHER_FIELDS = new Set(['env', 'files', 'secrets', 'sitePatches', 'siteTable']);
+/** The fields that a patch does not replace as a whole, or not at all. */
+const OTHER_FIELDS = new Set(['confined', 'env', 'files', 'secrets', 'sitePatches', 'siteTable']);
 
 /** The patch that turns `base` into `site`, as JSON. Both must use the same secrets. */
 export function createPatch(base: ServiceSpec, site: ServiceSpec): string {

@@ -8,6 +8,7 @@ import {
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
+import { describeLack } from '../../../../core/model/guards.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import { matches } from '../../../../core/model/selector.ts';
@@ -19,7 +20,7 @@ import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { admits } from '../../../../core/placement/dedication.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
-import { hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
+import { findLackingGuard, hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
@@ -111,6 +112,12 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
     return explainQuotaWait(quotaLookup(context.state), one, demand.charge);
   const barred = children.find((child) => isCandidate({ ...child, dedication: undefined }, demand));
   if (barred) return `${barred.name} is dedicated to namespace ${barred.dedication?.namespace}`;
+  for (const child of children.filter((one) =>
+    isCandidate(one, { ...demand, guards: undefined }),
+  )) {
+    const lack = child.summary.groups.map((group) => findLackingGuard(group, demand)).find(Boolean);
+    if (lack) return `${child.name} ${describeLack(lack)}`;
+  }
   const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
   const hasBuiltin = children.some((child) =>
     isCandidate(child, { ...demand, enginePurpose: undefined }),
