@@ -277,12 +277,16 @@ it.each([{ address: '172.17.0.2', gateway: GATEWAY }, { address: null }])(
   },
 );
 
-it('warns if the address of a container stays open', async () => {
-  const { networks } = await startNode(disk());
-  const { network } = await networks.open(ofDatabase, { sql: 80 });
-  expect(await network?.admit({ address: '172.17.0.2' })).toBe(
-    'other containers can reach port 5432 of this container: no process',
-  );
+it('refuses a container whose address stays open, or reports it if it may stay open', async () => {
+  const { firewall, networks } = await startNode(disk());
+  const admit = async () =>
+    (await networks.open(ofDatabase, { sql: 80 })).network?.admit({ address: '172.17.0.2' });
+  await expect(admit()).rejects.toMatchObject({ code: 'node_unsuitable' });
+  firewall.mayStayOpen = true;
+  await admit();
+  expect(networks.describeOpenPorts()).toBe('the node cannot close ports: no process');
+  networks.exited('d-1');
+  expect(networks.describeOpenPorts()).toBeUndefined();
 });
 
 it("reports each change of Docker's rules within a minute, also without rules of its own", async () => {
