@@ -4,7 +4,7 @@
  * which the engine assigns only once the program is running.
  */
 
-import { GUARD_RULES } from '../../core/model/guards.ts';
+import { GUARD_RULES } from '../../core/capacity/guards.ts';
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
 import { NO_ADDRESS, type SharedSubnet } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';

@@ -10,7 +10,7 @@ import type { LockLease, LockRequest } from '../../services/update-locks/core/no
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
-import type { LackingGuards } from '../model/guards.ts';
+import type { LackingGuards } from '../capacity/guards.ts';
 import type { LabelChanges } from '../model/labels.ts';
 import type { DataRelease } from '../model/messages/data-releases.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';

@@ -15,7 +15,7 @@ import {
   type Guard,
   hashOfService,
   type LackingGuards,
-} from '../model/guards.ts';
+} from '../capacity/guards.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { GuardLack } from '../model/messages/summary.ts';
 import type { PlainSpec } from '../model/spec/service.ts';

@@ -9,7 +9,7 @@ import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
 import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
-import { type GuardNeed, guardNeedsOf, hashOfService } from '../model/guards.ts';
+import { type GuardNeed, guardNeedsOf, hashOfService } from '../capacity/guards.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';

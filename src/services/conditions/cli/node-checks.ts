@@ -3,7 +3,7 @@
 import type { Check } from '../../../cli/doctor/check.ts';
 import { formatChildState } from '../../../core/model/child-state.ts';
 import { CONDITION_RULES, ruleOf } from '../../../core/model/conditions.ts';
-import { describeLack } from '../../../core/model/guards.ts';
+import { describeLack } from '../../../core/capacity/guards.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 
 const CONNECTED: readonly ChildView['state'][] = ['ready', 'cordoned', 'draining', 'free'];

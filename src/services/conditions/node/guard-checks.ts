@@ -1,6 +1,6 @@
 /** Finds out which guards the node lacks. Each check resolves to a remedy, or to null. */
 
-import { GUARDS, type Guard, type LackingGuards } from '../../../core/model/guards.ts';
+import { GUARDS, type Guard, type LackingGuards } from '../../../core/capacity/guards.ts';
 import type { Runtime } from '../../../ports/runtime.ts';
 
 export interface GuardChecksComponents {

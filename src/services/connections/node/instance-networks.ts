@@ -19,7 +19,7 @@ import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { describeLack } from '../../../core/model/guards.ts';
+import { describeLack } from '../../../core/capacity/guards.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';

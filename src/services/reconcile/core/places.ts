@@ -16,7 +16,7 @@
 
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
-import { describeLack, guardNeedsOf } from '../../../core/model/guards.ts';
+import { describeLack, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';

@@ -8,7 +8,7 @@ import {
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
-import { describeLack } from '../../../../core/model/guards.ts';
+import { describeLack } from '../../../../core/capacity/guards.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import { matches } from '../../../../core/model/selector.ts';

@@ -7,11 +7,11 @@
  */
 
 import { textHash } from '../base/text-hash.ts';
-import type { GuardLack } from './messages/summary.ts';
-import type { PlainSpec, ServiceSpec } from './spec/service.ts';
-import { patchedSpecsOf } from './spec/site-table-schema.ts';
-import type { Variant } from './spec/variant-schema.ts';
-import { plainSpecsOf } from './spec/variants.ts';
+import type { GuardLack } from '../model/messages/summary.ts';
+import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
+import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
+import type { Variant } from '../model/spec/variant-schema.ts';
+import { plainSpecsOf } from '../model/spec/variants.ts';
 
 export const GUARDS = ['ports', 'containers'] as const;
 export type Guard = (typeof GUARDS)[number];
