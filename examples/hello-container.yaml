@@ -21,6 +21,7 @@ spec:
   ports:
     - name: http
       containerPort: 8080         # port in the container; the node chooses a free port outside
+      reach: network              # open it to other machines
   resources:
     cpu: 100m
     memory: 32Mi

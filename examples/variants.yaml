@@ -7,7 +7,7 @@ metadata:
   name: hello
 spec:
   replicas: per-node
-  ports: [{ containerPort: 8080 }]
+  ports: [{ containerPort: 8080, reach: network }]
   variants:
     - runtime: container
       image: busybox:1.36

@@ -161,7 +161,7 @@ export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
    * Who may connect: `node` allows all programs on this machine, and `services` allows only
    * tendril and the instances that use the service.
    */
-  readonly reach: Exclude<PortSpec['reach'], 'network'>;
+  readonly reach: Exclude<PortSpec['reach'], 'network' | undefined>;
 }
 
 /** Bridge devices that a packet may leave only with a source address in one of the subnets. */

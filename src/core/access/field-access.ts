@@ -172,7 +172,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> & Record<'env' | 'files', 'harmless'> 
   ports: {
     hostPort: portAccess,
     containerPort: 'harmless',
-    hostAddress: 'harmless', // a port is open on all addresses by default
+    hostAddress: 'harmless', // anyone may open a port on all addresses
     name: 'harmless',
     protocol: 'harmless',
     reach: 'harmless',

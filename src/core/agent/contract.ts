@@ -9,8 +9,8 @@ import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts
 import type { LockLease, LockRequest } from '../../services/update-locks/core/node-locks.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
-import type { ConditionFindings } from '../model/conditions.ts';
 import type { LackingGuards } from '../capacity/guards.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import type { LabelChanges } from '../model/labels.ts';
 import type { DataRelease } from '../model/messages/data-releases.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';

@@ -17,6 +17,7 @@ import {
   type InstanceReport,
   reportedReason,
 } from '../model/messages/messages.ts';
+import { isRestricted } from '../model/spec/container.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProcess } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';
@@ -190,7 +191,7 @@ export class InstanceOnNode {
     const isStale = (endpoint: Endpoint) => {
       if (endpoint.address === address) return false;
       const port = this.#assignment.spec.ports.find(({ name }) => name === endpoint.name);
-      return port?.reach === 'network' && (port.hostAddress ?? '0.0.0.0') === '0.0.0.0';
+      return !!port && !isRestricted(port) && (port.hostAddress ?? '0.0.0.0') === '0.0.0.0';
     };
     if (!this.endpoints.some(isStale)) return;
     const endpoints = this.endpoints.map((one) => (isStale(one) ? { ...one, address } : one));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { mergeSummaries } from '../capacity/summaries.ts';
 import type { LackingGuards } from '../capacity/guards.ts';
+import { mergeSummaries } from '../capacity/summaries.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { Summary } from '../model/messages/summary.ts';
 import { explain } from '../placement/explain.ts';

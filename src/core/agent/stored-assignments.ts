@@ -2,9 +2,9 @@
 
 import * as z from 'zod/mini';
 import type { MigratedApplication } from '../../data/core/migrated-data.ts';
+import { GUARDS, type Guard } from '../capacity/guards.ts';
 import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
-import { GUARDS, type Guard } from '../capacity/guards.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
 import { dataReleasesSchema } from '../model/messages/data-releases.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';

@@ -8,6 +8,7 @@
 
 import { textHash } from '../base/text-hash.ts';
 import type { GuardLack } from '../model/messages/summary.ts';
+import { isRestricted } from '../model/spec/container.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
 import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
 import type { Variant } from '../model/spec/variant-schema.ts';
@@ -31,7 +32,7 @@ export const GUARD_RULES: Readonly<Record<Guard, GuardRule>> = {
   ports: {
     ability: 'close ports',
     requirement: 'root and nftables',
-    isNeededBy: ({ ports }) => ports.some(({ reach }) => reach !== 'network'),
+    isNeededBy: ({ ports }) => ports.some(isRestricted),
   },
   containers: {
     ability: "confine developers' containers",

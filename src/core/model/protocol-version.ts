@@ -88,7 +88,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     plainEnvironment: 1,
     allowPrivilegeEscalation: 1,
     allowRawSockets: 1,
-    ports: 1,
+    ports: sinceOfPorts,
     priority: 1,
     privileged: 1,
     publish: 1,
@@ -124,6 +124,12 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     volumes: sinceOfStorage,
     workingDir: 1,
   };
+
+/** Version 1 rejects a `hostAddress` that does not apply to every variant. */
+function sinceOfPorts(spec: ServiceSpec): number {
+  if (!('variants' in spec) || !spec.ports.some(({ hostAddress }) => hostAddress)) return 1;
+  return spec.variants.every((one) => one.runtime === 'container' && !one.hostNetwork) ? 1 : 2;
+}
 
 function sinceOfStorage(spec: ServiceSpec): number {
   const programs: readonly object[] = 'variants' in spec ? spec.variants : [spec];

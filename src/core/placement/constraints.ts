@@ -9,9 +9,9 @@
 
 import { must } from '../base/assert.ts';
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
+import { describeLack, GUARD_RULES, type GuardNeed } from '../capacity/guards.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
-import { describeLack, GUARD_RULES, type GuardNeed } from '../capacity/guards.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';

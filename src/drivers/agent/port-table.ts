@@ -5,12 +5,13 @@
  *  - agent/one-owner-per-port: An instance does not start with a host port that belongs to another
  *    instance, to Tendril or to another program. No firewall rule is written for such a start.
  */
+
 import { scopeOfInstance } from '../../core/access/scopes.ts';
 import type { Agent } from '../../core/agent/agent.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
-import { hasOwnNetwork } from '../../core/model/spec/container.ts';
+import { hasOwnNetwork, isRestricted } from '../../core/model/spec/container.ts';
 import type { PortProtocol, PortSpec, RuntimeName } from '../../core/model/spec/service.ts';
 import type { HostPorts, ReservedPort } from '../../ports/host-ports.ts';
 import type { Runtime } from '../../ports/runtime.ts';
@@ -153,7 +154,7 @@ export class PortTable {
     const { hostPorts } = this.#components;
     // Tendril dials only loopback, but the firewall closes a port on all addresses.
     const isBound = () =>
-      hostPorts.isBound(spec.protocol, port, spec.reach === 'network' ? 'loopback' : 'all');
+      hostPorts.isBound(spec.protocol, port, isRestricted(spec) ? 'all' : 'loopback');
     if (!(await isBound())) return false;
     const runtime = this.#users.runtime(asking.spec.runtime);
     const own = (await runtime.list()).find(({ id }) => id === asking.id);
@@ -195,7 +196,7 @@ function findFixedPort({ spec }: Assignment, protocol: PortProtocol, port: numbe
 
 /** Whether the instance can listen on another address of the node than Tendril does. */
 function canCoexist({ spec }: Assignment, port: PortSpec, { address }: ReservedPort): boolean {
-  if (address === undefined || port.reach !== 'network') return false;
+  if (address === undefined || isRestricted(port)) return false;
   // A program on the node's network chooses its address itself.
   return !hasOwnNetwork(spec) || ![undefined, '0.0.0.0', '::', address].includes(port.hostAddress);
 }

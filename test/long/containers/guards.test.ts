@@ -96,6 +96,45 @@ inOwnNetwork('guards', fileURLToPath(import.meta.url), () => {
     await cli(site, 'apply', '--wait', '-f', 'web.yaml');
   }, 400_000);
 
+  test("a container's port is closed by default, even without nft", async () => {
+    const [docker, nft] = [await startEngine(), createStandIn('nft')];
+    nft.set('exit 1');
+    const env = { DOCKER_HOST: docker.dockerHost, PATH: nft.PATH };
+    const site = await startDeployment({ nodes: 2, env });
+    onTestFinished(() => site.close());
+    const web = (port: object) => ({
+      ...CONTAINER,
+      ...QUICK,
+      command: ['sh', '-c', 'echo till >index.html; exec httpd -f'],
+      ports: [{ containerPort: 80, ...port }],
+      health: { readiness: { http: { path: '/' } } },
+      placement: { node: 'root-1' },
+    });
+    // A socket on all addresses also responds on this one, as it does on the LAN.
+    const isOpen = async () => {
+      const [instance] = await site.running('root', 'web', 1, 60_000);
+      const response = fetch(`http://127.0.0.2:${instance?.endpoints[0]?.port}/`);
+      return response.then(({ ok }) => ok).catch(() => false);
+    };
+    await cli(site, 'apply', '--wait', ...write(site, 'web', web({ reach: 'network' })));
+    expect(await isOpen()).toBe(true);
+    const diff = await site.cli('diff', ...write(site, 'web', web({})));
+    expect(diff.stdout).toContain('hostAddress: 127.0.0.1');
+    await cli(site, 'apply', '--wait', '-f', 'web.yaml');
+    expect(await isOpen()).toBe(false);
+
+    const client = {
+      runtime: 'process',
+      command: ['sh', '-c', 'while sleep 1; do busybox wget -qO- "http://$WEB_ADDRESS/"; done'],
+      uses: [{ service: 'web' }],
+      placement: { node: 'root-2' },
+    };
+    await cli(site, 'apply', '--wait', ...write(site, 'client', client));
+    await untilShown(site, 'logs client', 'till');
+    await cli(site, 'rollback', 'web', '--wait');
+    expect(await isOpen()).toBe(true);
+  }, 400_000);
+
   test('a container does not run while its port cannot be closed', async () => {
     const [docker, nsenter] = [await startEngine(), createStandIn('nsenter')];
     const env = { DOCKER_HOST: docker.dockerHost, PATH: nsenter.PATH };

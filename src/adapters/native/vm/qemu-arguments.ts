@@ -6,6 +6,7 @@
  *  - vm/same-machine-everywhere: The guest sees the same machine on each node and with each version
  *    of QEMU, so it can migrate. Only KVM on arm64 needs the node's own processor model.
  */
+import { isRestricted } from '../../../core/model/spec/container.ts';
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { BootFile } from '../../../core/model/spec/vm.ts';
 import { EVENTS_FILES } from './vm-exit.ts';
@@ -124,7 +125,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
 }
 
 function forwardingOf({ protocol, reach, hostPort, guestPort }: ForwardedPort): string {
-  const address = reach === 'network' ? '0.0.0.0' : '127.0.0.1';
+  const address = isRestricted({ reach }) ? '127.0.0.1' : '0.0.0.0';
   return `hostfwd=${protocol}:${address}:${hostPort}-:${guestPort}`;
 }
 

@@ -1,6 +1,8 @@
 /** Who shares a container's networks, and under which names and addresses it is reached. */
+
 import { levelOf } from '../../../core/base/ids.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import { isRestricted } from '../../../core/model/spec/container.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
@@ -35,5 +37,5 @@ export function hostAddressesOf(
 ): string[] {
   // Health checks, `port-forward` and connections from other services all arrive on loopback.
   const restricted = new Set([hostAddress ?? '127.0.0.1', '127.0.0.1']);
-  return reach === 'network' && !hostAddress ? [anyAddress] : [...restricted];
+  return isRestricted({ reach }) || hostAddress ? [...restricted] : [anyAddress];
 }

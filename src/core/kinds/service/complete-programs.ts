@@ -4,9 +4,13 @@
  *
  *  - guards/sender-decides: `confined` depends only on the rights of the authenticated sender.
  */
+
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
 import { isAllowed, type Principal } from '../../access/principal.ts';
 import { scopeOfName } from '../../access/scopes.ts';
+import { hasOwnNetwork, LOOPBACK_ONLY } from '../../model/spec/container.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { plainSpecsOf } from '../../model/spec/variants.ts';
 import type { Resource } from '../kind.ts';
 
 /** What the specs of services and tasks have in common. */
@@ -26,7 +30,24 @@ export function completePrograms(resource: Resource, sender: Principal): Resourc
     return { ...resource, spec: { ...application, resources } };
   }
   if (kind !== 'Service' && kind !== 'Task') return resource;
-  return { ...resource, spec: withSender(spec as ProgramFields, sender, metadata.name) };
+  const program = kind === 'Service' ? closePorts(spec as ServiceSpec) : (spec as ProgramFields);
+  return { ...resource, spec: withSender(program, sender, metadata.name) };
+}
+
+/**
+ * Binds a container's ports to loopback, unless the spec shows that they are meant for other
+ * machines. `publish` leads to the first TCP port. Connections through `uses` arrive on loopback.
+ */
+function closePorts(spec: ServiceSpec): ServiceSpec {
+  if (spec.selfOrganising || !plainSpecsOf(spec).some(hasOwnNetwork)) return spec;
+  const published =
+    spec.publish.length > 0 && spec.ports.find(({ protocol }) => protocol === 'tcp');
+  const ports = spec.ports.map((port) =>
+    port === published || (port.hostPort ?? port.reach ?? port.hostAddress) !== undefined
+      ? port
+      : { ...port, hostAddress: LOOPBACK_ONLY },
+  );
+  return { ...spec, ports };
 }
 
 /** `name` is the full name of the service or the task. */

@@ -33,6 +33,7 @@ import { protocolVersionSchema } from '../protocol-version.ts';
 import { commitSchema } from '../rollouts/commit.ts';
 import { updateHoldSchema } from '../rollouts/maintenance.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../rollouts/orders.ts';
+import { isRestricted } from '../spec/container.ts';
 import { publishedAddressesSchema } from '../spec/publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from '../spec/self-organising.ts';
 import type { PlainSpec, PortSpec } from '../spec/service.ts';
@@ -83,7 +84,7 @@ export function endpointOf(
   { name, reach }: Pick<PortSpec, 'name' | 'reach'>,
   { address, port }: Omit<Endpoint, 'name'>,
 ): Endpoint {
-  return { name, address: reach === 'network' ? address : '127.0.0.1', port };
+  return { name, address: isRestricted({ reach }) ? '127.0.0.1' : address, port };
 }
 
 const reason = boundedString(limits.reasonLength).check(printable);

@@ -8,6 +8,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { addressBytes } from '../../base/networks.ts';
+import { isRestricted } from './container.ts';
 import { cpuSchema, memorySchema } from './fields.ts';
 
 /** The value of a ulimit, of `pids` or of `memorySwap` that sets no limit. */
@@ -186,7 +187,7 @@ interface SpecWithOptions extends EngineOptions {
     readonly containerPort?: number | undefined;
     readonly hostPort?: number | undefined;
     readonly hostAddress?: string | undefined;
-    readonly reach: string;
+    readonly reach?: string | undefined;
   }[];
   readonly resources: {
     readonly memory?: number | undefined;
@@ -251,7 +252,7 @@ function* findLimitProblems({ resources, ulimits }: SpecWithOptions): Generator<
 
 function* findPortProblems(spec: SpecWithOptions): Generator<OptionProblem> {
   for (const [at, { containerPort, hostAddress, hostPort, reach }] of spec.ports.entries()) {
-    if (hostAddress !== undefined && (spec.hostNetwork || reach !== 'network'))
+    if (hostAddress !== undefined && (spec.hostNetwork || isRestricted({ reach })))
       yield ['needs reach: network and no hostNetwork; remove it', 'ports', at, 'hostAddress'];
     if (spec.plainEnvironment && (containerPort ?? hostPort) === undefined)
       yield [

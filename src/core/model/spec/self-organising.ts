@@ -2,11 +2,13 @@
  * Self-organising services (docs/explanations/self-organising.md): what operators declare, what
  * nodes report about the users, and what a DNS server has to know to answer them.
  */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { NETWORK_PATTERN } from '../../base/networks.ts';
 import { handoverReportSchema } from '../messages/handover.ts';
+import { isRestricted } from './container.ts';
 import { durationSchema } from './fields.ts';
 
 const copies = z.int().check(z.minimum(0), z.maximum(limits.replicas));
@@ -47,7 +49,7 @@ export function checkUserPorts(spec: {
   readonly replicas: unknown;
   readonly ports: readonly {
     readonly protocol: string;
-    readonly reach: string;
+    readonly reach?: string | undefined;
     readonly hostPort?: number | undefined;
   }[];
   readonly selfOrganising?: unknown;
@@ -68,7 +70,7 @@ export function checkUserPorts(spec: {
       ['ports', at, 'hostPort'],
       'required in a self-organising service: users find it through DNS, which does not provide a port',
     );
-  return spec.ports.some(({ protocol, reach }) => protocol === 'tcp' && reach === 'network')
+  return spec.ports.some((port) => port.protocol === 'tcp' && !isRestricted(port))
     ? []
     : refuse(
         ['ports'],

@@ -74,14 +74,14 @@ const portSchema = z.strictObject({
   containerPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
   /** A fixed port on the node. Without it, the node chooses a free port. */
   hostPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
-  /** The address of the node on which a container's port is opened. Defaults to all of them. */
+  /** The address of the node on which a container's port is opened, or else all of them. */
   hostAddress: z.optional(ipAddressSchema),
   protocol: z._default(z.enum(['tcp', 'udp']), 'tcp'),
   /**
    * Who may connect: any host on the network, only this machine, or only services that declare that
-   * they use this service.
+   * they use this service. Without it, a container's port may be closed when it is applied.
    */
-  reach: z._default(z.enum(['network', 'node', 'services']), 'network'),
+  reach: z.optional(z.enum(['network', 'node', 'services'])),
 });
 
 const areDistinct = (keys: readonly string[]) => new Set(keys).size === keys.length;

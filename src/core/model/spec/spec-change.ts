@@ -102,6 +102,7 @@ export function programOf({
     ...program,
     // A running program cannot be given the socket of its update lock.
     ...(update.maxLock !== undefined && { hasUpdateLock: true }),
+    ports: program.ports.map((port) => ({ ...port, reach: port.reach ?? 'network' })),
     volumes: program.volumes.map(({ backup: _, cache: __, ...volume }) => volume),
     ...('mounts' in program && { mounts: program.mounts.map(({ cache: _, ...mount }) => mount) }),
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.

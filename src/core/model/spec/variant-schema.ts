@@ -37,6 +37,7 @@ export const variantsSchema = z
 interface SharedFields {
   readonly variants: readonly Variant[];
   readonly artifacts: readonly unknown[];
+  readonly ports: readonly { readonly hostAddress?: string | undefined }[];
 }
 
 /**
@@ -48,7 +49,10 @@ export function mergeVariant(
   { architecture: __, artifacts = [], ...own }: Variant,
 ): object {
   const all = Array.isArray(artifacts) ? [...artifacts, ...shared.artifacts] : artifacts;
-  return { ...shared, ...own, artifacts: all };
+  // A program on the node's network chooses its address itself.
+  const hasOwnNetwork = own.runtime === 'container' && !own.hostNetwork;
+  const ports = hasOwnNetwork ? shared.ports : shared.ports.map(({ hostAddress, ...port }) => port);
+  return { ...shared, ports, ...own, artifacts: all };
 }
 
 /**

@@ -1,6 +1,8 @@
 /** The ports of a service, from `ports` and `expose`. */
+
 import { toName } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
 
@@ -10,8 +12,7 @@ interface PortDraft {
   readonly hostPort?: number | undefined;
   readonly hostAddress?: string | undefined;
   readonly protocol: string;
-  /** Who can connect: only the same machine, or only other services. */
-  readonly reach?: 'node' | 'services' | undefined;
+  readonly reach?: PortSpec['reach'];
 }
 
 const LOOPBACK = /^(?:127\.0\.0\.1|::1|localhost)$/;
@@ -80,7 +81,8 @@ function readPorts(item: ComposeField): PortDraft[] {
       protocol,
       hostPort: outside[index],
       hostAddress: ANY.test(address) || LOOPBACK.test(address) ? undefined : address,
-      reach: LOOPBACK.test(address) ? 'node' : undefined,
+      // Docker also opens a port that has no fixed number, which a manifest would close.
+      reach: LOOPBACK.test(address) ? 'node' : outside.length === 0 ? 'network' : undefined,
     }));
   }
   return [];

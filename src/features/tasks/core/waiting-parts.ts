@@ -6,9 +6,9 @@
 
 import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
+import { type Guard, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
-import { type Guard, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';

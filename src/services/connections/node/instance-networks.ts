@@ -18,8 +18,8 @@ import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { describeLack } from '../../../core/capacity/guards.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
@@ -542,7 +542,7 @@ function routesText(uses: readonly RoutedUse[]): string {
 }
 
 function closedPortsOf(spec: PlainSpec, hostPorts: Readonly<Record<string, number>>): ClosedPort[] {
-  const ports = spec.ports.map(({ containerPort, name, protocol, reach }) => {
+  const ports = spec.ports.map(({ containerPort, name, protocol, reach = 'network' }) => {
     const port = must(hostPorts[name], `a port for ${name}`);
     return { port, protocol, reach, inside: containerPort ?? port };
   });

@@ -14,9 +14,9 @@
  *    cannot run it. Its instance waits, so the site does not stop the old member.
  */
 
+import { describeLack, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
-import { describeLack, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';

@@ -5,6 +5,7 @@
 
 import { gridOf } from '../../../core/capacity/grid.ts';
 import type { Endpoint, InstanceReport } from '../../../core/model/messages/messages.ts';
+import { isRestricted, LOOPBACK_ONLY } from '../../../core/model/spec/container.ts';
 import type {
   CapacityGrid,
   Destination,
@@ -60,7 +61,9 @@ function endpointsForUsers(
   endpoints: readonly Endpoint[],
   { ports }: ServiceSpec,
 ): readonly Endpoint[] {
-  const closed = ports.flatMap(({ name, reach }) => (reach === 'network' ? [] : name));
+  const closed = ports.flatMap((port) =>
+    isRestricted(port) || port.hostAddress === LOOPBACK_ONLY ? port.name : [],
+  );
   return endpoints.filter(({ name }) => !closed.includes(name));
 }
 
