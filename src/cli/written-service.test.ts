@@ -54,7 +54,7 @@ describe('a written service', () => {
         restart: { policy: 'always', backoff: '1s', maxBackoff: '1m', resetAfter: '30s' },
         disconnect: { lostAfter: '5m', replace: true },
         health: { liveness: { command: ['ok'], interval: '1m30s', timeout: '1s', threshold: 3 } },
-        ports: [{ name: 'http', hostPort: 80, protocol: 'tcp', reach: 'network' }],
+        ports: [{ name: 'http', hostPort: 80, protocol: 'tcp' }],
         selfOrganising: { min: 1, max: 2, latency: '20ms', idleAfter: '10m' },
         stopGrace: '1m30s',
       },

@@ -140,7 +140,9 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
     soup: 'soup\n',
   });
   repository.git(['tag', '--message=One', 'v1']);
-  const spec = { ref: 'v1', path: 'deploy', compose: { perSite: true }, knownHosts };
+  // The engine has Debian 12's runc, on which a developer's containers do not start.
+  await team.run('user create owner --role admin');
+  const spec = { ref: 'v1', path: 'deploy', compose: { perSite: true }, knownHosts, user: 'owner' };
   const url = origin + repository.folder;
   await team.declare('till', url, { ...spec, knownHosts: '# none' }, { sshKey });
   await team.sync('till', failed('not in spec.knownHosts'));
@@ -158,7 +160,7 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
   await team.sync('till', { state: 'synced' });
   const application = await team.application('till');
   expect(application.versions).toMatchObject([
-    { author: 'deployer', commit: { id } },
+    { author: 'owner', commit: { id } },
     { version: 1, setting: 'the value CITY of site/ulm' },
   ]);
   expect(JSON.stringify(application)).not.toContain('hunter2');

@@ -24,7 +24,7 @@ describe('service schema', () => {
     expect(spec.stopGrace).toBe(90_000);
     expect(spec.replicas).toBe(1);
     expect(spec.placement.labels).toEqual({});
-    expect(spec.ports).toEqual([{ name: 'http', protocol: 'tcp', reach: 'network' }]);
+    expect(spec.ports).toEqual([{ name: 'http', protocol: 'tcp' }]);
   });
 
   it('is idempotent: parsing the parsed form changes nothing', () => {
