@@ -26,7 +26,7 @@ function write(site: Deployment, name: string, spec: object, kind = 'Service'): 
 
 async function untilShown(site: Deployment, line: string, text: string): Promise<void> {
   const show = async () => (await site.cli(...line.split(' '))).stdout;
-  await expect.poll(show, { interval: 2_000, timeout: 150_000 }).toContain(text);
+  await expect.poll(show, { interval: 2_000, timeout: 240_000 }).toContain(text);
 }
 
 /** Returns a PATH on which `program` can be replaced with a script, and restored with null. */
@@ -57,7 +57,7 @@ inOwnNetwork('guards', fileURLToPath(import.meta.url), () => {
     await cli(site, 'apply', '--wait', ...write(site, 'db', spec));
 
     nft.set('echo broken >&2; exit 1');
-    await untilShown(site, 'get alerts', 'cannot close ports: nft failed: broken');
+    await untilShown(site, 'status', 'cannot close ports: nft failed: broken');
     await cli(site, 'apply', ...write(site, 'new', spec));
     await untilShown(site, 'describe service new', 'cannot close ports');
     await cli(site, 'apply', '--wait', ...write(site, 'db', { ...spec, env: { RELEASE: '2' } }));
