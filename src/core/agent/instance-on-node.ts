@@ -17,7 +17,7 @@ import {
   type InstanceReport,
   reportedReason,
 } from '../model/messages/messages.ts';
-import { isRestricted } from '../model/spec/container.ts';
+import { isRestricted } from '../model/spec/fields.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProcess } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';

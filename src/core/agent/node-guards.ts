@@ -12,7 +12,7 @@ import {
   describeLack,
   GUARD_RULES,
   GUARDS,
-  type Guard,
+  type GuardName,
   hashOfService,
   type LackingGuards,
 } from '../capacity/guards.ts';
@@ -76,7 +76,7 @@ export class NodeGuards {
       if (lacking[guard] === undefined && !present.has(key)) this.#uses.delete(key);
   }
 
-  isExempt(guard: Guard, instance: InstanceName): boolean {
+  isExempt(guard: GuardName, instance: InstanceName): boolean {
     return this.#uses.has(keyOf(useOf(guard, instance)));
   }
 
@@ -116,7 +116,7 @@ export class NodeGuards {
     });
   }
 
-  #add(guard: Guard, instance: InstanceName): boolean {
+  #add(guard: GuardName, instance: InstanceName): boolean {
     if (this.isExempt(guard, instance)) return false;
     const use = useOf(guard, instance);
     this.#uses.set(keyOf(use), use);
@@ -124,7 +124,7 @@ export class NodeGuards {
   }
 }
 
-function useOf(guard: Guard, { id, service }: InstanceName): GuardUse {
+function useOf(guard: GuardName, { id, service }: InstanceName): GuardUse {
   return { guard, level: levelOf(id), service };
 }
 

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 import type { MigratedApplication } from '../../data/core/migrated-data.ts';
-import { GUARDS, type Guard } from '../capacity/guards.ts';
+import { GUARDS, type GuardName } from '../capacity/guards.ts';
 import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
 import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
@@ -39,7 +39,7 @@ export interface StoredAssignments {
 
 /** A service that has relied on a guard of this node. */
 export interface GuardUse {
-  readonly guard: Guard;
+  readonly guard: GuardName;
   readonly service: string;
   /** How many levels above the node's parent the service was declared. */
   readonly level: number;

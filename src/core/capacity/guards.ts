@@ -8,17 +8,17 @@
 
 import { textHash } from '../base/text-hash.ts';
 import type { GuardLack } from '../model/messages/summary.ts';
-import { isRestricted } from '../model/spec/container.ts';
+import { isRestricted } from '../model/spec/fields.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
 import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
 import type { Variant } from '../model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../model/spec/variants.ts';
 
 export const GUARDS = ['ports', 'containers'] as const;
-export type Guard = (typeof GUARDS)[number];
+export type GuardName = (typeof GUARDS)[number];
 
 /** For each guard that a node lacks, what to do there, such as `install nftables`. */
-export type LackingGuards = Readonly<Partial<Record<Guard, string>>>;
+export type LackingGuards = Readonly<Partial<Record<GuardName, string>>>;
 
 interface GuardRule {
   /** Completes "cannot". */
@@ -28,7 +28,7 @@ interface GuardRule {
   readonly isNeededBy: (spec: PlainSpec) => boolean;
 }
 
-export const GUARD_RULES: Readonly<Record<Guard, GuardRule>> = {
+export const GUARD_RULES: Readonly<Record<GuardName, GuardRule>> = {
   ports: {
     ability: 'close ports',
     requirement: 'root and nftables',
@@ -42,7 +42,7 @@ export const GUARD_RULES: Readonly<Record<Guard, GuardRule>> = {
 };
 
 export interface GuardNeed {
-  readonly guard: Guard;
+  readonly guard: GuardName;
   /** The variants that run without the guard. */
   readonly alternatives: readonly Variant[];
 }

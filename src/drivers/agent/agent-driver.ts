@@ -20,7 +20,6 @@ import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentEffect, AgentInput, RebootPhase } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import { unreachable } from '../../core/base/assert.ts';
-import type { ConditionFindings } from '../../core/model/conditions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import { NodeVolumes } from '../../data/node/node-volumes.ts';
@@ -30,7 +29,11 @@ import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
-import { GuardChecks } from '../../services/conditions/node/guard-checks.ts';
+import {
+  createGuardChecks,
+  type GuardChecks,
+} from '../../services/conditions/node/guard-checks.ts';
+import { inspectNode } from '../../services/conditions/node/inspect-node.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -191,7 +194,7 @@ export class AgentDriver {
     const watched = { ...components, core, runtimes: this.#runtimes, workloads: this.workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#conditions = this.#createConditionMonitor();
-    this.#guards = this.#createGuardChecks();
+    this.#guards = createGuardChecks(components, this.#runtimes, (one) => this.#handle(one));
     this.#parentLink = this.#createParentLink();
   }
 
@@ -286,51 +289,21 @@ export class AgentDriver {
     return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
   }
 
-  #createGuardChecks(): GuardChecks | undefined {
-    const { findConfinementRemedy, networkRules } = this.#components;
-    if (!findConfinementRemedy) return undefined;
-    const containers = async (appearing?: Runtime) => {
-      const runtime =
-        appearing?.name === 'container' ? appearing : this.#runtimes.find('container');
-      return runtime ? findConfinementRemedy(runtime) : null;
-    };
-    return new GuardChecks({
-      checks: { ports: () => networkRules.findObstacle(), containers },
-      checked: (lacking) => this.#handle({ type: 'guardsChecked', lacking }),
-    });
-  }
-
   #createConditionMonitor(): ConditionMonitor {
     return new ConditionMonitor({
       ...this.#components,
-      inspect: () => this.#inspect(),
+      inspect: () =>
+        inspectNode(this.#components, {
+          address: this.#address,
+          file: this.#file,
+          lacksDockerRules: this.#lacksDockerRules,
+          oldDns: this.#surroundings.describeOutdatedDns(),
+          openPorts: this.networks.describeOpenPorts(),
+        }),
       isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
       pingEngine: () => this.#runtimes.ping('container', this.#uses('container')),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
-  }
-
-  #inspect(): ConditionFindings {
-    const { meter, unlimitedRuntimes = [], volumes } = this.#components;
-    const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
-    const openPorts = this.networks.describeOpenPorts();
-    const oldDns = this.#surroundings.describeOutdatedDns();
-    return {
-      // After an error, a file system may refuse writes without calling itself read-only.
-      ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
-      ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
-      ...meter.inspect?.(),
-      ...(badAddress && { AddressMissing: badAddress }),
-      ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
-      ...(openPorts !== undefined && { Unguarded: openPorts }),
-      ...(oldDns !== null && { DnsOutdated: oldDns }),
-      ...(this.#lacksDockerRules && {
-        DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
-      }),
-      ...(unlimitedRuntimes.length > 0 && {
-        LimitsNotEnforced: `memory limits are not enforced for ${unlimitedRuntimes.join(', ')}`,
-      }),
-    };
   }
 
   #createVolumes(): NodeVolumes {

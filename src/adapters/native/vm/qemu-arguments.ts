@@ -6,7 +6,7 @@
  *  - vm/same-machine-everywhere: The guest sees the same machine on each node and with each version
  *    of QEMU, so it can migrate. Only KVM on arm64 needs the node's own processor model.
  */
-import { isRestricted } from '../../../core/model/spec/container.ts';
+import { isRestricted } from '../../../core/model/spec/fields.ts';
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { BootFile } from '../../../core/model/spec/vm.ts';
 import { EVENTS_FILES } from './vm-exit.ts';

@@ -2,8 +2,8 @@
 
 import { levelOf } from '../../../core/base/ids.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
-import { isRestricted } from '../../../core/model/spec/container.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
+import { isRestricted } from '../../../core/model/spec/fields.ts';
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
 

@@ -8,7 +8,8 @@
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
 import { isAllowed, type Principal } from '../../access/principal.ts';
 import { scopeOfName } from '../../access/scopes.ts';
-import { hasOwnNetwork, LOOPBACK_ONLY } from '../../model/spec/container.ts';
+import { hasOwnNetwork } from '../../model/spec/container.ts';
+import { LOOPBACK_ONLY } from '../../model/spec/fields.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { plainSpecsOf } from '../../model/spec/variants.ts';
 import type { Resource } from '../kind.ts';
@@ -57,7 +58,7 @@ export function withSender<Spec extends ProgramFields>(
   name: string,
 ): Spec {
   const hasContainer = (spec.variants ?? [spec]).some(({ runtime }) => runtime === 'container');
-  // Whoever may start a privileged container is root on the node anyway.
+  // A user who may start a privileged container is root on the node anyway.
   if (hasContainer && !isAllowed(sender, 'host.privileged', scopeOfName(name)))
     return { ...spec, confined: true };
   const { confined: _, ...rest } = spec;

@@ -33,7 +33,7 @@ import { protocolVersionSchema } from '../protocol-version.ts';
 import { commitSchema } from '../rollouts/commit.ts';
 import { updateHoldSchema } from '../rollouts/maintenance.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../rollouts/orders.ts';
-import { isRestricted } from '../spec/container.ts';
+import { isRestricted } from '../spec/fields.ts';
 import { publishedAddressesSchema } from '../spec/publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from '../spec/self-organising.ts';
 import type { PlainSpec, PortSpec } from '../spec/service.ts';

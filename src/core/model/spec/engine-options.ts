@@ -8,8 +8,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { addressBytes } from '../../base/networks.ts';
-import { isRestricted } from './container.ts';
-import { cpuSchema, memorySchema } from './fields.ts';
+import { cpuSchema, isRestricted, memorySchema } from './fields.ts';
 
 /** The value of a ulimit, of `pids` or of `memorySwap` that sets no limit. */
 export const UNLIMITED = -1;

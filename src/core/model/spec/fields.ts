@@ -135,3 +135,13 @@ export function fileAccessOf({ gid, mode, uid }: FileAccess): FileAccess {
 export function hasFileAccess({ gid, mode, uid }: FileAccess): boolean {
   return (mode ?? uid ?? gid) !== undefined;
 }
+
+/** The `hostAddress` that closes a container's port to other machines without a firewall. */
+export const LOOPBACK_ONLY = '127.0.0.1';
+
+/** Whether the port has a `reach` that the firewall enforces. */
+export function isRestricted<Port extends { readonly reach?: string | undefined }>(
+  port: Port,
+): port is Port & { readonly reach: 'node' | 'services' } {
+  return port.reach === 'node' || port.reach === 'services';
+}

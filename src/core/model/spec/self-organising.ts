@@ -8,8 +8,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { NETWORK_PATTERN } from '../../base/networks.ts';
 import { handoverReportSchema } from '../messages/handover.ts';
-import { isRestricted } from './container.ts';
-import { durationSchema } from './fields.ts';
+import { durationSchema, isRestricted } from './fields.ts';
 
 const copies = z.int().check(z.minimum(0), z.maximum(limits.replicas));
 

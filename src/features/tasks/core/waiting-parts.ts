@@ -6,7 +6,7 @@
 
 import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
-import { type Guard, guardNeedsOf } from '../../../core/capacity/guards.ts';
+import { type GuardName, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
@@ -29,7 +29,7 @@ export interface TaskDemand {
   readonly runtime: RuntimeName;
   /** What the program needs a container engine for, if anything. */
   readonly enginePurpose?: string | undefined;
-  readonly guards?: readonly Guard[] | undefined;
+  readonly guards?: readonly GuardName[] | undefined;
   readonly select: Selector;
   /** The protocol version that the child needs. */
   readonly since: number;

@@ -1,16 +1,18 @@
 /** Finds out which guards the node lacks. Each check resolves to a remedy, or to null. */
 
-import { GUARDS, type Guard, type LackingGuards } from '../../../core/capacity/guards.ts';
+import type { AgentInput } from '../../../core/agent/contract.ts';
+import { GUARDS, type GuardName, type LackingGuards } from '../../../core/capacity/guards.ts';
+import type { AgentDriverComponents } from '../../../drivers/agent/agent-driver-components.ts';
 import type { Runtime } from '../../../ports/runtime.ts';
 
-export interface GuardChecksComponents {
-  readonly checks: Readonly<Record<Guard, (appearing?: Runtime) => Promise<string | null>>>;
+interface GuardChecksComponents {
+  readonly checks: Readonly<Record<GuardName, (appearing?: Runtime) => Promise<string | null>>>;
   readonly checked: (lacking: LackingGuards) => void;
 }
 
 export class GuardChecks {
   readonly #components: GuardChecksComponents;
-  readonly #lacking = new Map<Guard, string>();
+  readonly #lacking = new Map<GuardName, string>();
 
   constructor(components: GuardChecksComponents) {
     this.#components = components;
@@ -32,4 +34,21 @@ export class GuardChecks {
     );
     checked(Object.fromEntries(this.#lacking));
   }
+}
+
+/** Returns undefined for a simulated node. `runtimes` has those that the node offers. */
+export function createGuardChecks(
+  { findConfinementRemedy, networkRules }: AgentDriverComponents,
+  runtimes: { find(name: 'container'): Runtime | undefined },
+  handle: (input: AgentInput) => void,
+): GuardChecks | undefined {
+  if (!findConfinementRemedy) return undefined;
+  const containers = async (appearing?: Runtime) => {
+    const runtime = appearing?.name === 'container' ? appearing : runtimes.find('container');
+    return runtime ? findConfinementRemedy(runtime) : null;
+  };
+  return new GuardChecks({
+    checks: { ports: () => networkRules.findObstacle(), containers },
+    checked: (lacking) => handle({ type: 'guardsChecked', lacking }),
+  });
 }

@@ -32,7 +32,7 @@ import { currentVersion, isFallback } from './versions.ts';
 
 export type SuitabilityContext = Pick<ViewContext, 'observations' | 'state'>;
 
-/** Whether the node lacks the runtime, a guard, a device or the total capacity that the spec needs. */
+/** Whether the node lacks a runtime, guard, device or total capacity that the spec needs. */
 function isUnsuitable(
   { observations }: SuitabilityContext,
   { child, service }: InstanceRecord,

@@ -5,7 +5,7 @@
 
 import { gridOf } from '../../../core/capacity/grid.ts';
 import type { Endpoint, InstanceReport } from '../../../core/model/messages/messages.ts';
-import { isRestricted, LOOPBACK_ONLY } from '../../../core/model/spec/container.ts';
+import { isRestricted, LOOPBACK_ONLY } from '../../../core/model/spec/fields.ts';
 import type {
   CapacityGrid,
   Destination,
