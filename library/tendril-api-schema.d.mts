@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6bed2c197e9ff44de9ce674e545fcd5b7a05faf498e3568a2b27e723282217fb
+// af95b8bf34dfb7e194afad0beb85ceef48366def43ac05ad0bbb39c7433147c0
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -1342,10 +1342,6 @@ export interface components {
            * @enum {string}
            */
           protocol?: "tcp" | "udp";
-          /**
-           * @default network
-           * @enum {string}
-           */
           reach?: "network" | "node" | "services";
         }[];
         /** @default [] */
@@ -1424,6 +1420,7 @@ export interface components {
           distance?: "measured";
           handover?: "close";
         };
+        confined?: true;
         /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopGrace?: number;
       };
@@ -1560,10 +1557,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -1642,6 +1635,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -1777,10 +1771,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -1859,6 +1849,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2074,10 +2065,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2156,6 +2143,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2293,10 +2281,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2375,6 +2359,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2510,10 +2495,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2592,6 +2573,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     };
@@ -2768,11 +2750,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -2837,6 +2815,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -2991,11 +2970,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3060,6 +3035,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3294,11 +3270,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3363,6 +3335,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3519,11 +3492,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3588,6 +3557,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3742,11 +3712,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3811,6 +3777,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3983,11 +3950,7 @@ export interface components {
            * @enum {string}
            */
           protocol: "tcp" | "udp";
-          /**
-           * @default network
-           * @enum {string}
-           */
-          reach: "network" | "node" | "services";
+          reach?: "network" | "node" | "services";
         }[];
         /** @default [] */
         publish: components["schemas"]["Shared_920d53dd"][];
@@ -4052,6 +4015,7 @@ export interface components {
           distance?: "measured";
           handover?: "close";
         };
+        confined?: true;
         /**
          * @description a duration such as 500ms, 10s, 5m or 1h
          * @default 10000
@@ -4240,7 +4204,7 @@ export interface components {
           };
         };
         load: number;
-        groups: components["schemas"]["Shared_757393ac"][];
+        groups: components["schemas"]["Shared_4bfeef56"][];
         roundTripMs?: number;
         devices?: {
           kind: string;
@@ -4259,7 +4223,7 @@ export interface components {
         firewallRestoredAtMs?: number;
         isIncomplete?: true;
         unavailable?: {
-          groups: components["schemas"]["Shared_757393ac"][];
+          groups: components["schemas"]["Shared_4bfeef56"][];
           nodeNames: string[];
           namesComplete: boolean;
           hasUnknown?: true;
@@ -5146,7 +5110,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_ecff26f2: {
+    Shared_c2c7255d: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5239,6 +5203,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5311,7 +5276,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_ab756d50: {
+    Shared_634674b6: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5405,6 +5370,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5496,7 +5462,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_5f0a7195: {
+    Shared_8e7ef619: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5670,6 +5636,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5742,7 +5709,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_f144cb50: {
+    Shared_f04160f1: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5838,6 +5805,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5910,7 +5878,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_e9e8bd9a: {
+    Shared_36b8ac96: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6004,6 +5972,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -6076,7 +6045,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_ce15eccc: {
+    Shared_65fcf932: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6088,7 +6057,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_ecff26f2"] | components["schemas"]["Shared_ab756d50"] | components["schemas"]["Shared_5f0a7195"] | components["schemas"]["Shared_f144cb50"] | components["schemas"]["Shared_e9e8bd9a"];
+      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6127,7 +6096,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_93a9be59: {
+    Shared_beb90f52: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6215,6 +6184,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6277,7 +6247,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_cf778203: {
+    Shared_6d8c88a7: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6366,6 +6336,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6428,7 +6399,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_863ca4ca: {
+    Shared_928dbe72: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6597,6 +6568,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6659,7 +6631,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_b2a4fbd5: {
+    Shared_99064037: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6750,6 +6722,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6812,7 +6785,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_d00653f2: {
+    Shared_aa844836: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6901,6 +6874,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6963,7 +6937,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_03bfd88c: {
+    Shared_095c1fc8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6975,7 +6949,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_93a9be59"] | components["schemas"]["Shared_cf778203"] | components["schemas"]["Shared_863ca4ca"] | components["schemas"]["Shared_b2a4fbd5"] | components["schemas"]["Shared_d00653f2"];
+      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -7561,7 +7535,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_12e46eab: {
+    Shared_365206a9: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7684,10 +7658,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -7792,6 +7762,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -7842,7 +7813,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_5088be56: {
+    Shared_e5884608: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -7966,10 +7937,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8074,6 +8041,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8124,7 +8092,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_9ba86df8: {
+    Shared_f13089b2: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8344,10 +8312,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8452,6 +8416,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8502,7 +8467,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_60bfa463: {
+    Shared_b9e40ed1: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8628,10 +8593,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8736,6 +8697,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8786,7 +8748,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_80efc59d: {
+    Shared_813934ec: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -8910,10 +8872,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -9018,6 +8976,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -9113,10 +9072,15 @@ export interface components {
         lostCopies?: number;
       };
     };
-    Shared_3bc27ff0: {
+    Shared_c4f3dfc4: {
       architecture: string;
       runtimes: string[];
       lacksEngine?: true;
+      lacksGuards?: {
+        guard: string;
+        remedy: string;
+        exempt: number[] | null;
+      }[];
       labels: {
         [key: string]: string;
       };
@@ -9404,10 +9368,15 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_757393ac: {
+    Shared_4bfeef56: {
       architecture: string;
       runtimes: string[];
       lacksEngine?: true;
+      lacksGuards?: {
+        guard: string;
+        remedy: string;
+        exempt: number[] | null;
+      }[];
       labels: {
         [key: string]: string;
       };
@@ -11376,7 +11345,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_ce15eccc"][];
+            items: components["schemas"]["Shared_65fcf932"][];
             next?: string;
           };
         };
@@ -11399,7 +11368,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_ce15eccc"];
+          "application/json": components["schemas"]["Shared_65fcf932"];
         };
       };
       default: {
@@ -11419,7 +11388,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_03bfd88c"];
+        "application/json": components["schemas"]["Shared_095c1fc8"];
       };
     };
     responses: {
@@ -12162,7 +12131,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_03bfd88c"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -12598,11 +12567,7 @@ export interface operations {
                    * @enum {string}
                    */
                   protocol: "tcp" | "udp";
-                  /**
-                   * @default network
-                   * @enum {string}
-                   */
-                  reach: "network" | "node" | "services";
+                  reach?: "network" | "node" | "services";
                 }[];
                 /** @default [] */
                 publish: components["schemas"]["Shared_55163b55"][];
@@ -12667,6 +12632,7 @@ export interface operations {
                   distance?: "measured";
                   handover?: "close";
                 };
+                confined?: true;
                 /**
                  * @description a duration such as 500ms, 10s, 5m or 1h
                  * @default 10000
@@ -16183,6 +16149,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16317,6 +16284,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16531,6 +16499,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16667,6 +16636,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16801,6 +16771,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -17299,7 +17270,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"] | {
+                spec: components["schemas"]["Shared_365206a9"] | components["schemas"]["Shared_e5884608"] | components["schemas"]["Shared_f13089b2"] | components["schemas"]["Shared_b9e40ed1"] | components["schemas"]["Shared_813934ec"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17424,10 +17395,6 @@ export interface operations {
                      * @enum {string}
                      */
                     protocol?: "tcp" | "udp";
-                    /**
-                     * @default network
-                     * @enum {string}
-                     */
                     reach?: "network" | "node" | "services";
                   }[];
                   /** @default [] */
@@ -17532,6 +17499,7 @@ export interface operations {
                     distance?: "measured";
                     handover?: "close";
                   };
+                  confined?: true;
                   stopGrace?: number;
                   namespace?: string;
                   application?: {
@@ -17901,7 +17869,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"];
+                  program: components["schemas"]["Shared_365206a9"] | components["schemas"]["Shared_e5884608"] | components["schemas"]["Shared_f13089b2"] | components["schemas"]["Shared_b9e40ed1"] | components["schemas"]["Shared_813934ec"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
@@ -18043,7 +18011,7 @@ export interface operations {
                     };
                   };
                   load: number;
-                  groups: components["schemas"]["Shared_3bc27ff0"][];
+                  groups: components["schemas"]["Shared_c4f3dfc4"][];
                   roundTripMs?: number;
                   devices?: {
                     kind: string;
@@ -18062,7 +18030,7 @@ export interface operations {
                   firewallRestoredAtMs?: number;
                   isIncomplete?: true;
                   unavailable?: {
-                    groups: components["schemas"]["Shared_3bc27ff0"][];
+                    groups: components["schemas"]["Shared_c4f3dfc4"][];
                     nodeNames: string[];
                     namesComplete: boolean;
                     hasUnknown?: true;

@@ -9,13 +9,13 @@
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
 import {
-  describeLack,
   GUARD_RULES,
   GUARDS,
   type GuardName,
   hashOfService,
   type LackingGuards,
 } from '../capacity/guards.ts';
+import { describeLack } from '../model/conditions.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { GuardLack } from '../model/messages/summary.ts';
 import type { PlainSpec } from '../model/spec/service.ts';

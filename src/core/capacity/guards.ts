@@ -7,7 +7,6 @@
  */
 
 import { textHash } from '../base/text-hash.ts';
-import type { GuardLack } from '../model/messages/summary.ts';
 import { isRestricted } from '../model/spec/fields.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
 import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
@@ -21,8 +20,6 @@ export type GuardName = (typeof GUARDS)[number];
 export type LackingGuards = Readonly<Partial<Record<GuardName, string>>>;
 
 interface GuardRule {
-  /** Completes "cannot". */
-  readonly ability: string;
   /** What a node must have, for messages that are about no particular node. */
   readonly requirement: string;
   readonly isNeededBy: (spec: PlainSpec) => boolean;
@@ -30,12 +27,10 @@ interface GuardRule {
 
 export const GUARD_RULES: Readonly<Record<GuardName, GuardRule>> = {
   ports: {
-    ability: 'close ports',
     requirement: 'root and nftables',
     isNeededBy: ({ ports }) => ports.some(isRestricted),
   },
   containers: {
-    ability: "confine developers' containers",
     requirement: 'runc 1.3.3 or the built-in backend, Linux 5.10 and util-linux 2.36.1',
     isNeededBy: ({ confined, runtime }) => confined === true && runtime === 'container',
   },
@@ -59,12 +54,6 @@ export function guardNeedsOf(spec: ServiceSpec): GuardNeed[] {
       ? { guard, alternatives: [] }
       : [];
   });
-}
-
-/** Completes a sentence that begins with the name of a node or a site. */
-export function describeLack({ guard, remedy }: Pick<GuardLack, 'guard' | 'remedy'>): string {
-  const known = GUARDS.find((one) => one === guard);
-  return `cannot ${known ? GUARD_RULES[known].ability : `enforce ${guard}`}: ${remedy}`;
 }
 
 /**

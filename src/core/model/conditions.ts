@@ -1,5 +1,5 @@
 /** The faults and warnings that a node reports about itself (ADR 0082). */
-import type { NodeCondition, Summary } from './messages/summary.ts';
+import type { GuardLack, NodeCondition, Summary } from './messages/summary.ts';
 import type { RuntimeName } from './spec/service.ts';
 
 export interface ConditionRule {
@@ -189,4 +189,11 @@ export function hasFullDisk(summary: WithConditions): boolean {
 export function describeCondition(condition: NodeCondition, kind: 'node' | 'cluster'): string {
   const where = kind === 'cluster' ? `node ${condition.node}: ` : '';
   return `${where}${condition.detail}. ${ruleOf(condition).advice}`.trimEnd();
+}
+
+/** Completes a sentence that begins with the name of a node or a site that lacks the guard. */
+export function describeLack({ guard, remedy }: Pick<GuardLack, 'guard' | 'remedy'>): string {
+  if (guard === 'ports') return `cannot close ports: ${remedy}`;
+  if (guard === 'containers') return `cannot confine developers' containers: ${remedy}`;
+  return `cannot enforce ${guard}: ${remedy}`;
 }

@@ -9,8 +9,9 @@
 
 import { must } from '../base/assert.ts';
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
-import { describeLack, GUARD_RULES, type GuardNeed } from '../capacity/guards.ts';
+import { GUARD_RULES, type GuardNeed } from '../capacity/guards.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
+import { describeLack } from '../model/conditions.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';

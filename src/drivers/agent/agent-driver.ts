@@ -140,15 +140,13 @@ export class AgentDriver {
     this.#retries = new Retries({ clock, logger });
     const documents = { clock, logger, store, retries: this.#retries };
     this.#file = new AssignmentsFile(documents, () => this.#measureDisk());
-    this.#runtimes = new NodeRuntimes(
-      { ...components, output },
-      {
-        exited: (id, exit) => this.#exited(id, exit),
-        appearing: async (runtime) => this.#guards?.run(runtime),
-        appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
-        failed: this.#failed,
-      },
-    );
+    const withOutput = { ...components, output };
+    this.#runtimes = new NodeRuntimes(withOutput, {
+      exited: (id, exit) => this.#exited(id, exit),
+      appearing: async (runtime) => this.#guards?.run(runtime),
+      appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
+      failed: this.#failed,
+    });
     this.#labels = new NodeLabels(documents, init);
     this.networks = this.#createNetworks();
     this.ports = new PortTable(components, this);

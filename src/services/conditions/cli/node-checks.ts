@@ -1,9 +1,8 @@
 /** `tendril doctor NODE`: the results of the checks that the node repeats every 10 s. */
 
 import type { Check } from '../../../cli/doctor/check.ts';
-import { describeLack } from '../../../core/capacity/guards.ts';
 import { formatChildState } from '../../../core/model/child-state.ts';
-import { CONDITION_RULES, ruleOf } from '../../../core/model/conditions.ts';
+import { CONDITION_RULES, describeLack, ruleOf } from '../../../core/model/conditions.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 
 const CONNECTED: readonly ChildView['state'][] = ['ready', 'cordoned', 'draining', 'free'];

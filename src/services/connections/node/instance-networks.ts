@@ -18,7 +18,7 @@ import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
-import { describeLack } from '../../../core/capacity/guards.ts';
+import { describeLack } from '../../../core/model/conditions.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';

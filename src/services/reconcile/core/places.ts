@@ -14,8 +14,9 @@
  *    cannot run it. Its instance waits, so the site does not stop the old member.
  */
 
-import { describeLack, guardNeedsOf } from '../../../core/capacity/guards.ts';
+import { guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
+import { describeLack } from '../../../core/model/conditions.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';

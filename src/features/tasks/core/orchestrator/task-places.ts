@@ -3,12 +3,12 @@
  * here at all.
  */
 
-import { describeLack } from '../../../../core/capacity/guards.ts';
 import {
   hasUnknownNodes,
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
+import { describeLack } from '../../../../core/model/conditions.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import { matches } from '../../../../core/model/selector.ts';
