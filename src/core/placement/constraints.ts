@@ -7,8 +7,11 @@
  * constraint is worth trying, since it can still refuse.
  */
 
+import { must } from '../base/assert.ts';
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
+import { GUARD_RULES, type GuardNeed } from '../capacity/guards.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
+import { describeLack } from '../model/conditions.ts';
 import type { EngineNeed } from '../model/engine-need.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import {
@@ -170,14 +173,15 @@ type ClaimingChild = Pick<Candidate, 'kind' | 'name' | 'confirmedLabels'>;
 export function groupConstraintsOf(
   demand: Pick<
     Demand,
-    'architectures' | 'runtime' | 'engine' | 'labels' | 'location' | 'area' | 'isConfidential'
+    'architectures' | 'runtime' | 'engine' | 'guards' | 'labels' | 'location' | 'area' | 'isConfidential'
   >,
 ): readonly GroupConstraint[] {
-  const { architectures, area, engine, labels, location, runtime } = demand;
+  const { architectures, area, engine, guards, labels, location, runtime } = demand;
   return [
     ...(architectures.length > 0 ? [architectureConstraint(architectures)] : []),
     typeof runtime === 'string' ? runtimeConstraint(runtime) : variantConstraint(runtime),
     ...(engine === null ? [] : [engineConstraint(engine)]),
+    ...(guards?.needs.map((need) => guardConstraint(need, guards.service)) ?? []),
     ...labels.map(([key, value]) => labelConstraint(key, value)),
     ...(location === null ? [] : [locationConstraint(location)]),
     ...(area === null ? [] : [areaConstraint(area)]),
@@ -247,6 +251,22 @@ function engineConstraint({ alternatives, purpose }: EngineNeed): GroupConstrain
     term: `Docker or Podman for ${purpose}`,
     check: (group) => (group.lacksEngine && !chooseVariant(alternatives, group) ? NO : YES),
     reason: () => `needs Docker or Podman for ${purpose}`,
+  };
+}
+
+/** guards/lack-is-unsuitable */
+function guardConstraint({ alternatives, guard }: GuardNeed, service: number): GroupConstraint {
+  const lackOf = ({ lacksGuards }: SummaryGroup) => lacksGuards?.find((one) => one.guard === guard);
+  return {
+    kind: 'runtime',
+    term: GUARD_RULES[guard].requirement,
+    check: (group) => {
+      const lack = lackOf(group);
+      if (!lack || chooseVariant(alternatives, group)) return YES;
+      if (lack.exempt === null) return MAYBE;
+      return lack.exempt.includes(service) ? YES : NO;
+    },
+    reason: (groups) => describeLack(must(groups.map(lackOf).find(Boolean), 'a lacking guard')),
   };
 }
 

@@ -20,7 +20,6 @@ import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentEffect, AgentInput, RebootPhase } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import { unreachable } from '../../core/base/assert.ts';
-import type { ConditionFindings } from '../../core/model/conditions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import { NodeVolumes } from '../../data/node/node-volumes.ts';
@@ -30,6 +29,11 @@ import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
+import {
+  createGuardChecks,
+  type GuardChecks,
+} from '../../services/conditions/node/guard-checks.ts';
+import { inspectNode } from '../../services/conditions/node/inspect-node.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -91,6 +95,7 @@ export class AgentDriver {
   readonly holds: VolumeHolds;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
+  readonly #guards: GuardChecks | undefined;
   readonly #surroundings: ContainerSurroundings;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
@@ -135,14 +140,13 @@ export class AgentDriver {
     this.#retries = new Retries({ clock, logger });
     const documents = { clock, logger, store, retries: this.#retries };
     this.#file = new AssignmentsFile(documents, () => this.#measureDisk());
-    this.#runtimes = new NodeRuntimes(
-      { ...components, output },
-      {
-        exited: (id, exit) => this.#exited(id, exit),
-        appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
-        failed: this.#failed,
-      },
-    );
+    const withOutput = { ...components, output };
+    this.#runtimes = new NodeRuntimes(withOutput, {
+      exited: (id, exit) => this.#exited(id, exit),
+      appearing: async (runtime) => this.#guards?.run(runtime),
+      appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
+      failed: this.#failed,
+    });
     this.#labels = new NodeLabels(documents, init);
     this.networks = this.#createNetworks();
     this.ports = new PortTable(components, this);
@@ -172,6 +176,7 @@ export class AgentDriver {
       isRebooting: () => this.core.rebootPhase === 'stopping',
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
+      findGuardLack: (spec) => this.core.guards.findLack(spec),
       changed: (change) => this.#handle({ type: 'featureStatusChanged', ...change }),
       failed: this.#failed,
     });
@@ -187,6 +192,7 @@ export class AgentDriver {
     const watched = { ...components, core, runtimes: this.#runtimes, workloads: this.workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#conditions = this.#createConditionMonitor();
+    this.#guards = createGuardChecks(components, this.#runtimes, (one) => this.#handle(one));
     this.#parentLink = this.#createParentLink();
   }
 
@@ -218,6 +224,7 @@ export class AgentDriver {
     this.#startProbes();
     this.networks.checkEngineRules();
     this.#devices.refresh();
+    if (this.#guards) await this.#guards.run();
     await this.workloads?.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
     await this.#contents.restore();
@@ -271,6 +278,7 @@ export class AgentDriver {
       add('the volumes', 10_000, () => this.#measureDisk()),
       add('the address', 10_000, () => void this.#checkAddress()),
       add('the runtimes', 30_000, () => this.#runtimes.detectMissing().catch(this.#failed)),
+      add('the guards', 30_000, () => this.#guards?.run()),
     ];
     this.#conditions.start();
   }
@@ -282,32 +290,18 @@ export class AgentDriver {
   #createConditionMonitor(): ConditionMonitor {
     return new ConditionMonitor({
       ...this.#components,
-      inspect: () => this.#inspect(),
+      inspect: () =>
+        inspectNode(this.#components, {
+          address: this.#address,
+          file: this.#file,
+          lacksDockerRules: this.#lacksDockerRules,
+          oldDns: this.#surroundings.describeOutdatedDns(),
+          openPorts: this.networks.describeOpenPorts(),
+        }),
       isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
       pingEngine: () => this.#runtimes.ping('container', this.#uses('container')),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
-  }
-
-  #inspect(): ConditionFindings {
-    const { meter, unlimitedRuntimes = [], volumes } = this.#components;
-    const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
-    const oldDns = this.#surroundings.describeOutdatedDns();
-    return {
-      // After an error, a file system may refuse writes without calling itself read-only.
-      ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
-      ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
-      ...meter.inspect?.(),
-      ...(badAddress && { AddressMissing: badAddress }),
-      ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
-      ...(oldDns !== null && { DnsOutdated: oldDns }),
-      ...(this.#lacksDockerRules && {
-        DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
-      }),
-      ...(unlimitedRuntimes.length > 0 && {
-        LimitsNotEnforced: `memory limits are not enforced for ${unlimitedRuntimes.join(', ')}`,
-      }),
-    };
   }
 
   #createVolumes(): NodeVolumes {
@@ -336,6 +330,7 @@ export class AgentDriver {
       ...this.#components.services,
       rules: this.#components.networkRules,
       pickPort: () => this.ports.pickForListener(),
+      mayStayOpen: (instance) => this.core.guards.isExempt('ports', instance),
       running: () => this.core.running,
       socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,

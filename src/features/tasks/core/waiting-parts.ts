@@ -6,6 +6,7 @@
 
 import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
+import { type GuardName, guardNeedsOf } from '../../../core/capacity/guards.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
@@ -28,6 +29,7 @@ export interface TaskDemand {
   readonly runtime: RuntimeName;
   /** What the program needs a container engine for, if anything. */
   readonly enginePurpose?: string | undefined;
+  readonly guards?: readonly GuardName[] | undefined;
   readonly select: Selector;
   /** Whether only confirmed labels count for `select` (labels/confirmed-for-secrets). */
   readonly isConfidential?: boolean | undefined;
@@ -68,12 +70,14 @@ function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {
   const { program, rules } = work;
   // The selector was validated when the task was submitted.
   const select = parseSelector(rules.select ?? '');
+  const guards = guardNeedsOf(program).map(({ guard }) => guard);
   const demand = {
     namespace,
     need: requirementOf(program),
     charge: chargeOf(program),
     runtime: program.runtime,
     enginePurpose: engineNeedOf(program)?.purpose,
+    guards: guards.length > 0 ? guards : undefined,
     select: select.ok ? select.value : [],
     isConfidential: program.isConfidential ?? (program.sealed && true),
     since: sinceOfSpec(program),

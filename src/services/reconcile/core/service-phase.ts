@@ -173,7 +173,7 @@ function phaseOfActive(
     const reason =
       explainWaitingCopies(service, context) ||
       explainPendingLabels(context, spec, service) ||
-      explainNoPlace(spec);
+      explainNoPlace(spec, context);
     return { phase: 'REQUESTED', reason };
   }
   const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };

@@ -58,11 +58,11 @@ export class DemandCache {
     const ownPolicy = near ? 'nearest' : spec.placement.policy;
     const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
-    const { constraints, engine, exclude, isConfidential, namespace, ...compared } = demand;
+    const { constraints, engine, exclude, guards, isConfidential, namespace, ...compared } = demand;
     // placer/deterministic-choice
     const tieBreaker = `${policy} ${JSON.stringify(compared)}`;
-    const needs = `${engine ? JSON.stringify(engine) : ''}${isConfidential ? ' confidential' : ''}`;
-    const text = `${namespace ?? ''} ${tieBreaker}${needs}`;
+    const needs = [engine, guards, isConfidential];
+    const text = `${namespace ?? ''} ${tieBreaker}${needs.some(Boolean) ? JSON.stringify(needs) : ''}`;
     const isOwnPolicy = ownPolicy !== undefined;
     const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker } };
     if (isLasting) this.#known.set(spec, { service: place.service, demanded });
@@ -79,6 +79,7 @@ export class DemandCache {
     const isNodeHere = this.#state.children.get(placement.node ?? '')?.record.kind === 'node';
     return {
       spec: { ...spec, placement },
+      service,
       namespace: ownNamespaceOf(service),
       tieBreaker: '',
       inside: [this.#state.name],

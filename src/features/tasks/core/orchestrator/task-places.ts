@@ -8,6 +8,7 @@ import {
   includeUnavailable,
   UNKNOWN_NODES,
 } from '../../../../core/capacity/summaries.ts';
+import { describeLack } from '../../../../core/model/conditions.ts';
 import type { Labels } from '../../../../core/model/labels.ts';
 import { describePending, keyOfClaim } from '../../../../core/model/messages/label-claims.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
@@ -25,7 +26,7 @@ import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { admits } from '../../../../core/placement/dedication.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
-import { hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
+import { findLackingGuard, hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
@@ -125,6 +126,12 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
     const all = pendingLabelsOf(member, context.observations.children.get(claimant.name));
     const pending = all.filter((claim) => claim === UNCLEAR || keys.has(keyOfClaim(claim)));
     return `${claimant.name} ${describePending(pending.slice(0, 3), claimant)}`;
+  }
+  for (const child of children.filter((one) =>
+    isCandidate(one, { ...demand, guards: undefined }),
+  )) {
+    const lack = child.summary.groups.map((group) => findLackingGuard(group, demand)).find(Boolean);
+    if (lack) return `${child.name} ${describeLack(lack)}`;
   }
   const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
   const hasBuiltin = children.some((child) =>
