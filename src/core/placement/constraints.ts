@@ -173,7 +173,14 @@ type ClaimingChild = Pick<Candidate, 'kind' | 'name' | 'confirmedLabels'>;
 export function groupConstraintsOf(
   demand: Pick<
     Demand,
-    'architectures' | 'runtime' | 'engine' | 'guards' | 'labels' | 'location' | 'area' | 'isConfidential'
+    | 'architectures'
+    | 'runtime'
+    | 'engine'
+    | 'guards'
+    | 'labels'
+    | 'location'
+    | 'area'
+    | 'isConfidential'
   >,
 ): readonly GroupConstraint[] {
   const { architectures, area, engine, guards, labels, location, runtime } = demand;

@@ -1,8 +1,8 @@
 /** The requests about children, replicas and tokens. */
 
 import { revokeSite } from '../../../services/sites/core/revoke-site.ts';
-import { isConfirmed } from '../../model/messages/label-claims.ts';
 import { revokeUser } from '../../kinds/user/rules.ts';
+import { isConfirmed } from '../../model/messages/label-claims.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest, RevocationRequest } from '../../model/requests.ts';
 import { describeIssuer } from '../../model/views/describe-token.ts';

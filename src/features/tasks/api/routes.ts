@@ -139,12 +139,10 @@ function submissionOf(
   };
   return {
     type: 'submitRuns',
-    runs: runs
-      .map(resolveRun)
-      .map(({ spec, ...run }) => ({
-        ...run,
-        work: spec && placeOf(withSender(spec, sender, run.name)),
-      })),
+    runs: runs.map(resolveRun).map(({ spec, ...run }) => ({
+      ...run,
+      work: spec && placeOf(withSender(spec, sender, run.name)),
+    })),
     works,
   };
 }

@@ -36,7 +36,13 @@ export const enrolmentOnReplica: ReplicaFeature = {
         await claims.run(async () => {
           if (!('site' in decide())) return;
           const by = { token: tokenId, users: [] };
-          const outcome = await driver.submit({ type: 'claimSerial', machine, serial, tokenId, by });
+          const outcome = await driver.submit({
+            type: 'claimSerial',
+            machine,
+            serial,
+            tokenId,
+            by,
+          });
           if (!outcome.ok) reason = new CodedError(outcome.error.code, outcome.error.what).message;
         });
       const decision = decide();
