@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 4e6b7767be9264abc5d94282cfe426f01a5d739589d101d9d996152fd4580f70
+// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -75,7 +75,10 @@ export interface paths {
      * @description A user: people and programs that use the API with their own tokens.
      */
     put: operations["putUser"];
-    /** Deletes a user */
+    /**
+     * Deletes a user
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
     delete: operations["deleteUser"];
   };
   "/v1/roles": {
@@ -531,7 +534,7 @@ export interface paths {
     post: operations["drainNode"];
   };
   "/v1/nodes/{name}/labels": {
-    /** Changes the labels of a running node */
+    /** Changes or confirms the labels of a running node */
     post: operations["labelNode"];
   };
   "/v1/nodes/{name}/report-interval": {
@@ -557,7 +560,7 @@ export interface paths {
     post: operations["drainCluster"];
   };
   "/v1/clusters/{name}/labels": {
-    /** Changes the labels of a running cluster */
+    /** Changes or confirms the labels of a running cluster */
     post: operations["labelCluster"];
   };
   "/v1/clusters/{name}/report-interval": {
@@ -585,8 +588,25 @@ export interface paths {
     post: operations["createToken"];
   };
   "/v1/tokens/{id}": {
-    /** Revokes a token; machines that have joined with it remain members */
+    /**
+     * Revokes a token
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
     delete: operations["revokeToken"];
+  };
+  "/v1/tokens/{id}/revocation": {
+    /**
+     * Lists what would end with a token
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
+    get: operations["previewTokenRevocation"];
+  };
+  "/v1/users/{name}/revocation": {
+    /**
+     * Lists what would end with a user
+     * @description The tokens that it has issued end too, and so do theirs, except for the token of this request. Machines that have joined with them remain members.
+     */
+    get: operations["previewUserDeletion"];
   };
   "/v1/whoami": {
     /** Returns the name, the roles and the permissions of the caller */
@@ -1346,10 +1366,6 @@ export interface components {
            * @enum {string}
            */
           protocol?: "tcp" | "udp";
-          /**
-           * @default network
-           * @enum {string}
-           */
           reach?: "network" | "node" | "services";
         }[];
         /** @default [] */
@@ -1428,6 +1444,7 @@ export interface components {
           distance?: "measured";
           handover?: "close";
         };
+        confined?: true;
         /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopGrace?: number;
       };
@@ -1564,10 +1581,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -1646,6 +1659,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -1781,10 +1795,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -1863,6 +1873,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2078,10 +2089,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2160,6 +2167,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2297,10 +2305,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2379,6 +2383,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     } | {
@@ -2514,10 +2519,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -2596,6 +2597,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
     };
@@ -2772,11 +2774,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -2841,6 +2839,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -2995,11 +2994,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3064,6 +3059,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3298,11 +3294,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3367,6 +3359,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3523,11 +3516,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3592,6 +3581,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3746,11 +3736,7 @@ export interface components {
          * @enum {string}
          */
         protocol: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
-        reach: "network" | "node" | "services";
+        reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
       publish: components["schemas"]["Shared_920d53dd"][];
@@ -3815,6 +3801,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -3987,11 +3974,7 @@ export interface components {
            * @enum {string}
            */
           protocol: "tcp" | "udp";
-          /**
-           * @default network
-           * @enum {string}
-           */
-          reach: "network" | "node" | "services";
+          reach?: "network" | "node" | "services";
         }[];
         /** @default [] */
         publish: components["schemas"]["Shared_920d53dd"][];
@@ -4056,6 +4039,7 @@ export interface components {
           distance?: "measured";
           handover?: "close";
         };
+        confined?: true;
         /**
          * @description a duration such as 500ms, 10s, 5m or 1h
          * @default 10000
@@ -4244,7 +4228,7 @@ export interface components {
           };
         };
         load: number;
-        groups: components["schemas"]["Shared_757393ac"][];
+        groups: components["schemas"]["Shared_4bfeef56"][];
         roundTripMs?: number;
         devices?: {
           kind: string;
@@ -4263,12 +4247,13 @@ export interface components {
         firewallRestoredAtMs?: number;
         isIncomplete?: true;
         unavailable?: {
-          groups: components["schemas"]["Shared_757393ac"][];
+          groups: components["schemas"]["Shared_4bfeef56"][];
           nodeNames: string[];
           namesComplete: boolean;
           hasUnknown?: true;
         };
       } | null;
+      pendingLabels?: string[];
       use?: {
         cpu: number;
         memory: number;
@@ -4334,6 +4319,10 @@ export interface components {
       role: "worker" | "free" | "cluster" | "enrol" | "voter" | "learner" | "admin" | "viewer" | "user";
       user?: string;
       name?: string;
+      issuer?: {
+        token?: string;
+        users: string[];
+      } | null;
       lastUses?: {
         address: string;
         atMs: number;
@@ -4795,11 +4784,12 @@ export interface components {
       downloadRate?: number;
       monthlyBudget?: number;
     };
-    Shared_17090b7c: {
+    Shared_6682dae7: {
       name: string;
       labels: {
         [key: string]: string;
       };
+      pendingLabels?: string[];
       isDeclared: boolean;
       createdAtMs: number;
       updatedAtMs: number;
@@ -5070,7 +5060,7 @@ export interface components {
         prefer?: string;
       };
     };
-    Shared_cbe92cf2: {
+    Shared_868ab2c3: {
       name: string;
       labels: {
         [key: string]: string;
@@ -5090,6 +5080,7 @@ export interface components {
         for?: string;
         webhook?: string;
         format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
+        allowLocal?: true;
       };
     };
     Shared_764d7fbb: {
@@ -5154,7 +5145,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_ecff26f2: {
+    Shared_c2c7255d: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5247,6 +5238,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5319,7 +5311,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_ab756d50: {
+    Shared_634674b6: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5413,6 +5405,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5504,7 +5497,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_5f0a7195: {
+    Shared_8e7ef619: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5678,6 +5671,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5750,7 +5744,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_f144cb50: {
+    Shared_f04160f1: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5846,6 +5840,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -5918,7 +5913,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_e9e8bd9a: {
+    Shared_36b8ac96: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6012,6 +6007,7 @@ export interface components {
       /** @default [] */
       publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
+      confined?: true;
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
        * @default 10000
@@ -6084,7 +6080,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_ce15eccc: {
+    Shared_65fcf932: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6096,7 +6092,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_ecff26f2"] | components["schemas"]["Shared_ab756d50"] | components["schemas"]["Shared_5f0a7195"] | components["schemas"]["Shared_f144cb50"] | components["schemas"]["Shared_e9e8bd9a"];
+      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6135,7 +6131,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_93a9be59: {
+    Shared_beb90f52: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6223,6 +6219,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6285,7 +6282,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_cf778203: {
+    Shared_6d8c88a7: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6374,6 +6371,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6436,7 +6434,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_863ca4ca: {
+    Shared_928dbe72: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6605,6 +6603,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6667,7 +6666,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_b2a4fbd5: {
+    Shared_99064037: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6758,6 +6757,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6820,7 +6820,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_d00653f2: {
+    Shared_aa844836: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6909,6 +6909,7 @@ export interface components {
       /** @default [] */
       publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
+      confined?: true;
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       select?: string;
@@ -6971,7 +6972,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_03bfd88c: {
+    Shared_095c1fc8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6983,7 +6984,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_93a9be59"] | components["schemas"]["Shared_cf778203"] | components["schemas"]["Shared_863ca4ca"] | components["schemas"]["Shared_b2a4fbd5"] | components["schemas"]["Shared_d00653f2"];
+      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -7044,7 +7045,7 @@ export interface components {
       };
       spec: components["schemas"]["Shared_c2fef7bd"];
     };
-    Shared_e7ecc33a: {
+    Shared_f26914c0: {
       version: number;
       createdAtMs: number;
       author?: string;
@@ -7071,10 +7072,11 @@ export interface components {
           field: string;
           before: string | null;
           after: string | null;
+          isPrivate?: true;
         }[];
       }[];
     };
-    Shared_fc87c8a3: {
+    Shared_24b06856: {
       name: string;
       labels: {
         [key: string]: string;
@@ -7110,7 +7112,7 @@ export interface components {
       siteLabels?: {
         [key: string]: string;
       };
-      versions: components["schemas"]["Shared_e7ecc33a"][];
+      versions: components["schemas"]["Shared_f26914c0"][];
       spec: {
         spread: boolean;
         source?: string | null;
@@ -7569,7 +7571,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_12e46eab: {
+    Shared_6d0faf91: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7692,10 +7694,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -7800,6 +7798,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -7830,6 +7829,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -7850,7 +7850,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_5088be56: {
+    Shared_084a9999: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -7974,10 +7974,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8082,6 +8078,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8112,6 +8109,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8132,7 +8130,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_9ba86df8: {
+    Shared_40c642cf: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8352,10 +8350,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8460,6 +8454,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8490,6 +8485,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8510,7 +8506,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_60bfa463: {
+    Shared_8eea7c2a: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8636,10 +8632,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -8744,6 +8736,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8774,6 +8767,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -8794,7 +8788,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_80efc59d: {
+    Shared_cf9ee2f6: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -8918,10 +8912,6 @@ export interface components {
          * @enum {string}
          */
         protocol?: "tcp" | "udp";
-        /**
-         * @default network
-         * @enum {string}
-         */
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
@@ -9026,6 +9016,7 @@ export interface components {
         distance?: "measured";
         handover?: "close";
       };
+      confined?: true;
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -9056,6 +9047,7 @@ export interface components {
         }[];
         texts: string[];
       };
+      isConfidential?: true;
       siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
@@ -9121,10 +9113,15 @@ export interface components {
         lostCopies?: number;
       };
     };
-    Shared_3bc27ff0: {
+    Shared_c4f3dfc4: {
       architecture: string;
       runtimes: string[];
       lacksEngine?: true;
+      lacksGuards?: {
+        guard: string;
+        remedy: string;
+        exempt: number[] | null;
+      }[];
       labels: {
         [key: string]: string;
       };
@@ -9412,10 +9409,15 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_757393ac: {
+    Shared_4bfeef56: {
       architecture: string;
       runtimes: string[];
       lacksEngine?: true;
+      lacksGuards?: {
+        guard: string;
+        remedy: string;
+        exempt: number[] | null;
+      }[];
       labels: {
         [key: string]: string;
       };
@@ -9957,9 +9959,12 @@ export interface operations {
   };
   deleteUser: {
     parameters: {
-      query?: never;
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+      };
       path: {
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
       };
     };
@@ -9967,7 +9972,19 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Outcome"];
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
         };
       };
       default: {
@@ -10577,7 +10594,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_17090b7c"][];
+            items: components["schemas"]["Shared_6682dae7"][];
             next?: string;
           };
         };
@@ -10600,7 +10617,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_17090b7c"];
+          "application/json": components["schemas"]["Shared_6682dae7"];
         };
       };
       default: {
@@ -11140,7 +11157,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_cbe92cf2"][];
+            items: components["schemas"]["Shared_868ab2c3"][];
             next?: string;
           };
         };
@@ -11163,7 +11180,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_cbe92cf2"];
+          "application/json": components["schemas"]["Shared_868ab2c3"];
         };
       };
       default: {
@@ -11204,6 +11221,7 @@ export interface operations {
             for?: number | string;
             webhook?: string;
             format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
+            allowLocal?: boolean;
           };
         };
       };
@@ -11384,7 +11402,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_ce15eccc"][];
+            items: components["schemas"]["Shared_65fcf932"][];
             next?: string;
           };
         };
@@ -11407,7 +11425,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_ce15eccc"];
+          "application/json": components["schemas"]["Shared_65fcf932"];
         };
       };
       default: {
@@ -11427,7 +11445,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_03bfd88c"];
+        "application/json": components["schemas"]["Shared_095c1fc8"];
       };
     };
     responses: {
@@ -12097,7 +12115,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_fc87c8a3"][];
+            items: components["schemas"]["Shared_24b06856"][];
             next?: string;
           };
         };
@@ -12120,7 +12138,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_fc87c8a3"];
+          "application/json": components["schemas"]["Shared_24b06856"];
         };
       };
       default: {
@@ -12170,7 +12188,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_03bfd88c"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -12606,11 +12624,7 @@ export interface operations {
                    * @enum {string}
                    */
                   protocol: "tcp" | "udp";
-                  /**
-                   * @default network
-                   * @enum {string}
-                   */
-                  reach: "network" | "node" | "services";
+                  reach?: "network" | "node" | "services";
                 }[];
                 /** @default [] */
                 publish: components["schemas"]["Shared_55163b55"][];
@@ -12675,6 +12689,7 @@ export interface operations {
                   distance?: "measured";
                   handover?: "close";
                 };
+                confined?: true;
                 /**
                  * @description a duration such as 500ms, 10s, 5m or 1h
                  * @default 10000
@@ -13422,6 +13437,7 @@ export interface operations {
           labels: {
             [key: string]: string | null;
           };
+          confirm?: string[];
         };
       };
     };
@@ -13614,6 +13630,7 @@ export interface operations {
           labels: {
             [key: string]: string | null;
           };
+          confirm?: string[];
         };
       };
     };
@@ -13767,7 +13784,12 @@ export interface operations {
   };
   revokeToken: {
     parameters: {
-      query?: never;
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+        rotate?: "true";
+      };
       path: {
         id: string;
       };
@@ -13776,7 +13798,94 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Outcome"];
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  previewTokenRevocation: {
+    parameters: {
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+        rotate?: "true";
+      };
+      path: {
+        id: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  previewUserDeletion: {
+    parameters: {
+      query?: {
+        keep?: string;
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        to?: string;
+      };
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            effect: "created" | "changed" | "unchanged" | "deleted";
+            name: string;
+            revocation?: {
+              ended: components["schemas"]["TokenView"][];
+              kept: components["schemas"]["TokenView"][];
+              members: {
+                name: string;
+                kind: "node" | "cluster" | "replica";
+                token: string;
+              }[];
+            };
+          };
         };
       };
       default: {
@@ -16222,6 +16331,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16356,6 +16466,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16570,6 +16681,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16706,6 +16818,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -16840,6 +16953,7 @@ export interface operations {
               /** @default [] */
               publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
+              confined?: true;
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
               select?: string;
@@ -17338,7 +17452,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"] | {
+                spec: components["schemas"]["Shared_6d0faf91"] | components["schemas"]["Shared_084a9999"] | components["schemas"]["Shared_40c642cf"] | components["schemas"]["Shared_8eea7c2a"] | components["schemas"]["Shared_cf9ee2f6"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17463,10 +17577,6 @@ export interface operations {
                      * @enum {string}
                      */
                     protocol?: "tcp" | "udp";
-                    /**
-                     * @default network
-                     * @enum {string}
-                     */
                     reach?: "network" | "node" | "services";
                   }[];
                   /** @default [] */
@@ -17571,6 +17681,7 @@ export interface operations {
                     distance?: "measured";
                     handover?: "close";
                   };
+                  confined?: true;
                   stopGrace?: number;
                   namespace?: string;
                   application?: {
@@ -17601,6 +17712,7 @@ export interface operations {
                     }[];
                     texts: string[];
                   };
+                  isConfidential?: true;
                   siteTable?: components["schemas"]["Shared_0b6a6e0e"];
                   sitePatches?: {
                     patch: string;
@@ -17860,6 +17972,11 @@ export interface operations {
                     };
                     imageKeys?: string[];
                   };
+                } | {
+                  type: "former";
+                  level: number;
+                  name: string;
+                  heir?: string;
                 })[];
                 unset: string[];
               };
@@ -17940,7 +18057,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_12e46eab"] | components["schemas"]["Shared_5088be56"] | components["schemas"]["Shared_9ba86df8"] | components["schemas"]["Shared_60bfa463"] | components["schemas"]["Shared_80efc59d"];
+                  program: components["schemas"]["Shared_6d0faf91"] | components["schemas"]["Shared_084a9999"] | components["schemas"]["Shared_40c642cf"] | components["schemas"]["Shared_8eea7c2a"] | components["schemas"]["Shared_cf9ee2f6"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
@@ -18082,7 +18199,7 @@ export interface operations {
                     };
                   };
                   load: number;
-                  groups: components["schemas"]["Shared_3bc27ff0"][];
+                  groups: components["schemas"]["Shared_c4f3dfc4"][];
                   roundTripMs?: number;
                   devices?: {
                     kind: string;
@@ -18101,7 +18218,7 @@ export interface operations {
                   firewallRestoredAtMs?: number;
                   isIncomplete?: true;
                   unavailable?: {
-                    groups: components["schemas"]["Shared_3bc27ff0"][];
+                    groups: components["schemas"]["Shared_c4f3dfc4"][];
                     nodeNames: string[];
                     namesComplete: boolean;
                     hasUnknown?: true;
@@ -18803,6 +18920,7 @@ export interface operations {
             type: "restore";
             snapshot: string;
             allowsOtherSite?: boolean;
+            keepsSetuid?: boolean;
             discardsCurrent?: boolean;
           } | {
             type: "import";
