@@ -21,10 +21,10 @@ const ORCHESTRATOR_IMPORTS = [
     importer: /\/kind\.ts$/,
     targets: [
       /^src\/(core\/orchestrator|core\/quotas|releases|services\/reconcile)\//,
-      /^src\/core\/model\/protocol-version\.ts$/,
+      /^src\/core\/model\/(protocol-version|spec\/spec-change)\.ts$/,
       /^src\/(core\/model\/views\/views|services\/applications\/core\/view-schema)\.ts$/,
       /^src\/services\/.*\/(views|site-views|resolver|skipped-sites|value-changes)\.ts$/,
-      /\/(alerts|columns|describe-binding|describe-sites|impact|rules|seal)\.ts$/,
+      /\/(alerts|columns|describe-binding|describe-sites|impact|rules|seal|webhook)\.ts$/,
     ],
   },
   { importer: /\/model\/errors\.ts$/, targets: [/^src\/features\/errors\.ts$/] },

@@ -13,7 +13,8 @@
  */
 
 import { isEqual } from '../base/equal.ts';
-import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/messages/summary.ts';
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
+import type { FreePoint, ResourceVector } from '../model/messages/summary.ts';
 import { sharesOf } from './device-counts.ts';
 import { dominates, largestOf, withDevices, ZERO } from './vectors.ts';
 

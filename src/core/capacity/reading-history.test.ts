@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { childReadingsSchema, type Reading } from '../model/messages/readings.ts';
-import { SUMMARY_MAX } from '../model/messages/summary.ts';
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
 import { MinuteRows } from './minute-rows.ts';
 import { addReadings, ReadingHistory } from './reading-history.ts';
 

@@ -4,7 +4,8 @@
  */
 import { LOAD_MAX_PERCENT, type NodeUse, READING_MS } from '../model/messages/node-use.ts';
 import type { Reading } from '../model/messages/readings.ts';
-import { type ResourceVector, SUMMARY_MAX } from '../model/messages/summary.ts';
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
 import type { ReadingsView } from '../model/views/readings-view.ts';
 import { MinuteRows } from './minute-rows.ts';
 

@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
-import { SUMMARY_MAX, type Summary, summarySchema, UNCLEAR } from '../model/messages/summary.ts';
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
+import { type Summary, summarySchema, UNCLEAR } from '../model/messages/summary.ts';
 import { distanceKm } from './geo.ts';
 import { mergeSummaries, type NodeCapacity, summaryOfNode } from './summaries.ts';
 import { dominates, fits, subtract } from './vectors.ts';

@@ -14,13 +14,13 @@
 
 import { limits } from '../base/limits/limits.ts';
 import { sortConditions } from '../model/conditions.ts';
-import type { NodeCondition } from '../model/messages/summary.ts';
-import {
-  type ResourceVector,
-  SUMMARY_MAX,
-  type Summary,
-  type SummaryGroup,
-  type UnavailableNodes,
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
+import type {
+  NodeCondition,
+  ResourceVector,
+  Summary,
+  SummaryGroup,
+  UnavailableNodes,
 } from '../model/messages/summary.ts';
 import type { DeviceReport } from '../model/spec/devices.ts';
 import type { Position } from '../model/spec/service.ts';

@@ -12,7 +12,8 @@
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
 import { textHash } from '../base/text-hash.ts';
-import { isSameExceptLoad, SUMMARY_MAX, type Summary } from '../model/messages/summary.ts';
+import { SUMMARY_MAX } from '../model/messages/resource-vector.ts';
+import { isSameExceptLoad, type Summary } from '../model/messages/summary.ts';
 import { mergeSummaries } from './summaries.ts';
 
 /** Each level of the tree uses one bit of the hash. */

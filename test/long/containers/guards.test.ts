@@ -52,7 +52,12 @@ inOwnNetwork('guards', fileURLToPath(import.meta.url), () => {
     const nft = createStandIn('nft');
     const site = await startDeployment({ clusters: { ulm: 1 }, env: { PATH: nft.PATH } });
     onTestFinished(() => site.close());
-    const closed = { runtime: 'process', command: ['sleep', '1d'], replicas: 'per-site', ...QUICK };
+    const command = [
+      process.execPath,
+      '-e',
+      "require('net').createServer().listen(process.env.PORT)",
+    ];
+    const closed = { runtime: 'process', command, replicas: 'per-site', ...QUICK };
     const spec = { ...closed, ports: [{ reach: 'services' }] };
     await cli(site, 'apply', '--wait', ...write(site, 'db', spec));
 

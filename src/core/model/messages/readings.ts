@@ -5,7 +5,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { LOAD_MAX_PERCENT } from './node-use.ts';
-import { SUMMARY_MAX } from './summary.ts';
+import { SUMMARY_MAX } from './resource-vector.ts';
 
 const upTo = (max: number) => z.number().check(z.minimum(0), z.maximum(max));
 const amount = upTo(SUMMARY_MAX.amount);

@@ -11,6 +11,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../labels.ts';
 import { deviceCountsSchema, deviceReportSchema } from '../spec/devices.ts';
 import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
+import { resourceVectorSchema, SUMMARY_MAX, wholeAmount } from './resource-vector.ts';
 
 /**
  * A placeholder for a property that differs between the nodes of a group. It is not a valid label,
@@ -18,23 +19,8 @@ import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
  */
 export const UNCLEAR = '*';
 
-/**
- * Limits far above all real values, but low enough that sums cannot overflow. A merged summary is
- * therefore valid even if a child reports false values.
- */
-export const SUMMARY_MAX = { amount: 1e24, nodes: 1e9, load: 1e6, radiusKm: 20_040 } as const;
-
-const whole = z.number().check(z.minimum(0), z.maximum(SUMMARY_MAX.amount));
 const nodeCount = z.int().check(z.maximum(SUMMARY_MAX.nodes));
 
-/** Amounts of the resources that instances reserve. `cpuMilli` is in thousandths of a core. */
-export const resourceVectorSchema = z.strictObject({
-  cpuMilli: whole,
-  memoryBytes: whole,
-  diskBytes: whole,
-  /** Device counts by kind. Absent if there are no devices. */
-  devices: z.optional(deviceCountsSchema(SUMMARY_MAX.nodes)),
-});
 export type ResourceVector = z.output<typeof resourceVectorSchema>;
 
 /**
@@ -138,7 +124,7 @@ export const summarySchema = z.strictObject({
   load: z.number().check(z.minimum(0), z.maximum(SUMMARY_MAX.load)),
   groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
   /** For a node: the round-trip time to its parent, in milliseconds. Absent until it is known. */
-  roundTripMs: z.optional(whole),
+  roundTripMs: z.optional(wholeAmount),
   /** For a node: a human-readable list of its devices. Absent if it has none. */
   devices: z.optional(z.array(deviceReportSchema).check(maxItems(limits.nodeDevices))),
   /** The names of the nodes, up to `limits.summaryNodes`. */

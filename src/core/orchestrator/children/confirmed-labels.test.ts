@@ -1,6 +1,8 @@
 /** labels/confirmed-for-secrets, with children that claim labels after they have joined. */
+
 import { describe, expect, test } from 'vitest';
 import { ImageTable } from '../../../features/images/core/image-table.ts';
+import { applicationRequest } from '../../../services/applications/core/testing/manifests.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { cipher } from '../../../services/values/core/testing/fleet.ts';
@@ -201,6 +203,42 @@ test.each([
   confirm(root, 'c');
   run();
   expect(sentTo(root)).toContain('of-hq');
+});
+
+test('a recreate does not stop the instance on a node with a pending label', () => {
+  const root = withBank();
+  const spec = { ...AT_HQ, replicas: 1, update: { strategy: 'recreate' } };
+  root.node('c');
+  claim(root, 'c', HQ);
+  for (const fields of [{}, CONFIDENTIAL.secret]) {
+    root.request(web({ ...spec, ...fields }));
+    for (let second = 0; second < 15; second++) {
+      root.converge('c');
+      root.pass(1_000, 'c');
+    }
+    expect(root.states()).toEqual({ 'web-1': 'RUNNING' });
+  }
+});
+
+test('a site gets no member of a release while a pending label withholds one', () => {
+  const tree = new TestTree();
+  const [root, ulm] = [withBank(tree.root), tree.add('ulm')];
+  tree.pass(8_000);
+  claim(ulm, 'box', { tier: 'gold', ...HQ });
+  const release = (VERSION: string, fields = {}) => {
+    const db = { replicas: 'per-site', env: { VERSION }, update: { provenAfter: '1s' } };
+    const kitchen = { ...db, placement: AT_HQ.placement, ...fields };
+    expect(root.request(applicationRequest('shop', { db, kitchen })).ok).toBe(true);
+    tree.pass(15_000);
+  };
+  const sent = () =>
+    root.core.state.instancesOn('ulm').map((one) => root.core.state.specOf(one).env.VERSION);
+  release('1');
+  release('2', CONFIDENTIAL.secret);
+  expect(sent()).toEqual(['1', '1']);
+  root.request({ type: 'labelNode', node: 'ulm', labels: {}, confirm: ['zone=hq'] });
+  tree.pass(3_000);
+  expect(sent()).toEqual(['2', '2']);
 });
 
 test('a label that an administrator sets needs no confirmation, and replaces the old one', () => {

@@ -41,7 +41,7 @@ import { isLocalPlace } from './switchover.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides
- * nothing, if a halt, a silent site, a canary or an empty placement holds one of them back.
+ * nothing, if a halt, a silent site, a canary, a pending label or an empty placement stops one.
  */
 export function releaseSiblings(plan: ServicePlan, site: string): boolean {
   const { state } = plan.context;
@@ -52,6 +52,8 @@ export function releaseSiblings(plan: ServicePlan, site: string): boolean {
     const own = [...(there.get(sibling.service.key) ?? [])];
     return { sibling, own, due: own.filter((one) => isDue(sibling, one)) };
   });
+  if (releases.some(({ own, sibling }) => own.some((one) => isWithheld(sibling, one))))
+    return false;
   if (releases.some(({ due, sibling }) => due.length > 0 && isHeldBack(sibling, due))) return false;
   for (const { due, own, sibling } of releases) {
     for (const instance of due) {
@@ -62,6 +64,10 @@ export function releaseSiblings(plan: ServicePlan, site: string): boolean {
       for (const part of sibling.parts) part.createAt(site);
   }
   return true;
+}
+
+function isWithheld(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return !plan.hasCurrentVersion(instance) && plan.isWithheldFrom(instance);
 }
 
 function isDue(plan: ServicePlan, instance: InstanceRecord): boolean {

@@ -20,6 +20,8 @@ const GATEWAY = '172.17.0.1';
 const disk = () => new MemoryDisk(systemClock);
 
 /** A node after its start, and what it does on its machine. */
+const DENIED_PID = 13;
+
 async function startNode(
   on: MemoryDisk,
   obstacle: string | null = null,
@@ -82,6 +84,7 @@ async function startNode(
       },
       closeInside: async ({ pid }) => {
         firewall.closedInside.push(pid);
+        if (pid === DENIED_PID) throw new Error('nsenter: permission denied');
         return pid ? null : 'no process';
       },
     },
@@ -287,6 +290,16 @@ it('refuses a container whose address stays open, or reports it if it may stay o
   expect(networks.describeOpenPorts()).toBe('the node cannot close ports: no process');
   networks.exited('d-1');
   expect(networks.describeOpenPorts()).toBeUndefined();
+});
+
+it('starts a container for which nft fails only if it may stay open', async () => {
+  const { firewall, networks } = await startNode(disk());
+  const client = { address: '172.17.0.2', pid: DENIED_PID };
+  const admit = async () => (await networks.open(ofDatabase, { sql: 80 })).network?.admit(client);
+  await expect(admit()).rejects.toThrow('permission denied');
+  firewall.mayStayOpen = true;
+  await admit();
+  expect(networks.describeOpenPorts()).toContain('cannot close ports: nsenter: permission denied');
 });
 
 it("reports each change of Docker's rules within a minute, also without rules of its own", async () => {

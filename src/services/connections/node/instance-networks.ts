@@ -294,11 +294,13 @@ export class InstanceNetworks {
       const meanwhile = { client: starting, closed, sourceFilter };
       this.#instances.set(id, meanwhile);
       const finding = needsDevices ? routing.findDevices(client).catch(() => kept) : undefined;
-      const problem =
-        inside.length > 0 ? await this.#components.rules.closeInside(client, closed) : null;
+      const closing = inside.length > 0 ? this.#components.rules.closeInside(client, closed) : null;
+      const problem = await (mayStayOpen
+        ? closing?.catch((error: Error) => error.message)
+        : closing);
       const devices = await finding;
       if (this.#instances.get(id) !== meanwhile) return; // it has exited
-      if (problem !== null) {
+      if (problem) {
         if (!mayStayOpen) throw refuseOpenPorts(problem);
         this.#openPorts.set(id, `the node ${describeLack({ guard: 'ports', remedy: problem })}`);
       }

@@ -175,9 +175,10 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
     );
 }
 
-/** An instance that cannot move keeps its version (labels/pending-stops-nothing). */
+/** An instance keeps its version unless it can move first (labels/pending-stops-nothing). */
 function awaitsConfirmation(plan: ServicePlan, instance: InstanceRecord): boolean {
-  return isForEachPlace(plan.spec) && plan.isWithheldFrom(instance);
+  const canMoveFirst = !isForEachPlace(plan.spec) && plan.spec.update.strategy !== 'recreate';
+  return !canMoveFirst && plan.isWithheldFrom(instance);
 }
 
 export function updateOutdated(plan: ServicePlan): void {

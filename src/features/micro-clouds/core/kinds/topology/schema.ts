@@ -1,7 +1,7 @@
 /** A Topology: regions with clusters that are formed from free nodes (ADR 0025). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../../../core/model/labels.ts';
-import { resourceVectorSchema } from '../../../../../core/model/messages/summary.ts';
+import { resourceVectorSchema } from '../../../../../core/model/messages/resource-vector.ts';
 import { metadataSchema } from '../../../../../core/model/names.ts';
 import { parseSelector } from '../../../../../core/model/selector.ts';
 import { API_VERSION } from '../../../../../core/model/spec/service.ts';
