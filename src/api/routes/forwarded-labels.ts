@@ -22,6 +22,7 @@ export async function confirmForwarded(
 ): Promise<boolean> {
   if (!request.backend.may('nodes.write')) return false;
   const claims = [...confirm, ...claimsOfChanges(labels)];
-  const own = { type: 'labelNode', node: cluster, labels: {}, confirm: claims } as const;
+  const withdraw = Object.keys(labels).filter((key) => labels[key] === null);
+  const own = { type: 'labelNode', node: cluster, labels: {}, confirm: claims, withdraw } as const;
   return (await submit(request, own)).effect !== 'unchanged';
 }

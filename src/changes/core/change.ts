@@ -47,6 +47,8 @@ const DECLARING: ReadonlySet<ClientRequest['type']> = new Set([
 ]);
 
 /** Whether the request can do more to a site than it says, and so must be part of a change. */
-export function isDeclaring({ type }: ClientRequest): boolean {
-  return DECLARING.has(type);
+export function isDeclaring(request: ClientRequest): boolean {
+  // A confirmation alone stops nothing (labels/pending-stops-nothing).
+  if (request.type === 'labelNode') return Object.keys(request.labels).length > 0;
+  return DECLARING.has(request.type);
 }

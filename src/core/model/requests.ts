@@ -142,6 +142,8 @@ export type ClientRequest =
       readonly node: string;
       readonly labels: LabelChanges;
       readonly confirm?: LabelClaims | undefined;
+      /** The keys that were removed from a node of the cluster, whose values it may not claim. */
+      readonly withdraw?: readonly string[] | undefined;
     }
   /** Keeps instances away from a volume while its child deletes the data. */
   | {

@@ -63,3 +63,9 @@ test('a label that is set at the site itself is pending at the root', async () =
   expect(await tendril('node label ulm/ulm-1 --confirm')).toContain('own=yes');
   await untilShown('--site ulm get instances', /own.*RUNNING/);
 });
+
+test('a label that the root has removed is pending when the site claims it again', async () => {
+  expect(await tendril('node label ulm/ulm-1 path- --yes')).toContain('node/ulm/ulm-1 labelled');
+  await edge.cli('--context', 'ulm', 'node', 'label', 'ulm-1', 'path=yes');
+  await untilShown('describe site ulm', /Pending labels: +path=yes/);
+});

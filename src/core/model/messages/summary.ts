@@ -9,7 +9,7 @@ import { isEqual } from '../../base/equal.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../labels.ts';
-import { deviceCountsSchema, deviceReportSchema } from '../spec/devices.ts';
+import { deviceReportSchema } from '../spec/devices.ts';
 import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
 import { resourceVectorSchema, SUMMARY_MAX, wholeAmount } from './resource-vector.ts';
 

@@ -181,14 +181,20 @@ function handOver(
 }
 
 function listJoined(state: OrchestratorState, ids: ReadonlySet<string>) {
-  const replicas = [...state.replicas.values()].map((one) => ({
-    ...one,
+  const replicas = [...state.replicas.values()].map(({ joinedWith, name }) => ({
+    name,
     kind: 'replica' as const,
+    tokens: [joinedWith],
   }));
   const children = [...state.children.values()]
-    .map(({ record }) => record)
-    .filter(({ isRevoked, name }) => !isRevoked && !replicas.some((one) => one.name === name));
-  return [...replicas, ...children]
-    .filter(({ joinedWith }) => ids.has(joinedWith))
-    .map(({ joinedWith, kind, name }) => ({ name, kind, token: joinedWith }));
+    .filter(({ record }) => !record.isRevoked && !replicas.some((one) => one.name === record.name))
+    .map(({ card, record: { joinedWith, kind, name } }) => ({
+      name,
+      kind,
+      tokens: [joinedWith, ...(card?.tokens ?? [])],
+    }));
+  return [...replicas, ...children].flatMap(({ tokens, ...member }) => {
+    const token = tokens.find((one) => ids.has(one));
+    return token === undefined ? [] : { ...member, token };
+  });
 }

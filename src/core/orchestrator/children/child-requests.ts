@@ -142,7 +142,7 @@ export const drainChild: RequestHandler<'drainChild'> = (state, request, changes
 };
 
 export const labelNode: RequestHandler<'labelNode'> = (state, request, changes) => {
-  const { confirm = [], labels, node } = request;
+  const { confirm = [], labels, node, withdraw } = request;
   const member = state.children.get(node);
   if (!member) return refuseRequest('not_found', `node ${node}`);
   if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
@@ -159,7 +159,7 @@ export const labelNode: RequestHandler<'labelNode'> = (state, request, changes) 
   const before = member.confirmedLabels;
   // The labels that were set for a node take precedence over its claims, confirmed or not.
   const own = confirm.filter((claim) => !Object.hasOwn(changed, keyOfClaim(claim)));
-  if (!confirmLabels(member, [...own, ...claimsOfChanges(labels)], changes))
+  if (!confirmLabels(member, [...own, ...claimsOfChanges(labels)], changes, withdraw))
     return refuseRequest(
       'limit_reached',
       `${node} can have at most ${limits.confirmedLabels} confirmed labels`,

@@ -228,7 +228,7 @@ test('a site gets no member of a release while a pending label withholds one', (
   const release = (VERSION: string, fields = {}) => {
     const db = { replicas: 'per-site', env: { VERSION }, update: { provenAfter: '1s' } };
     const kitchen = { ...db, placement: AT_HQ.placement, ...fields };
-    expect(root.request(applicationRequest('shop', { db, kitchen })).ok).toBe(true);
+    expect(root.request(applicationRequest('shop', { db, kitchen }))?.ok).toBe(true);
     tree.pass(15_000);
   };
   const sent = () =>

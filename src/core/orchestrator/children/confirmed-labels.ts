@@ -81,18 +81,25 @@ export function recordFirstLabels(
 
 /**
  * Adds to the confirmed labels of a child that has made its first report. A node has one value for
- * each key, so a new one replaces the old. Returns false if the result would exceed the limit.
+ * each key, so a new one replaces the old. A cluster loses only the values of the `withdrawn` keys.
+ * Returns false if the result would exceed the limit.
  */
-export function confirmLabels(member: ChildState, claims: LabelClaims, changes: Changes): boolean {
+export function confirmLabels(
+  member: ChildState,
+  claims: LabelClaims,
+  changes: Changes,
+  withdrawn: readonly string[] = [],
+): boolean {
   const { confirmedLabels: before, record } = member;
   if (!before) return true;
   const added = claims.filter((claim) => !isTrustedLabel(claim));
   const [oldKeys, keys] = [new Set(before.map(keyOfClaim)), new Set(added.map(keyOfClaim))];
   const isNode = record.kind === 'node';
+  const kept = before.filter((claim) => !withdrawn.includes(keyOfClaim(claim)));
   const all = isNode
     ? [...before.filter((claim) => !keys.has(keyOfClaim(claim))), ...added]
     : // The cluster's other nodes may go on without a label that is new.
-      [...before, ...added, ...[...keys.difference(oldKeys)].map(absenceOf)];
+      [...kept, ...added, ...[...keys.difference(oldKeys)].map(absenceOf)];
   const after = [...new Set(all)].sort();
   if (after.length > limits.confirmedLabels) return false;
   if (isEqual(after, before)) return true;

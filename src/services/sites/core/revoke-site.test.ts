@@ -44,6 +44,14 @@ beforeEach(() => {
   for (const id of ['card', 'other']) createToken(id, 'enrol');
 });
 
+test.each([claim, approve])('revoking an enrolment token lists the sites that used it', (admit) => {
+  admit(ULM, 'ulm', 'card');
+  joinEnrolled('ulm', ULM);
+  expect(root.request({ type: 'revokeToken', id: 'card', keep: [] })).toMatchObject({
+    value: { revocation: { members: [{ name: 'ulm', token: 'card' }] } },
+  });
+});
+
 describe('enrolment/stolen-card-claims-nothing', () => {
   test.each([claim, approve])('only the token that the site has used is disarmed', (admit) => {
     admit(ULM, 'ulm', 'card');
