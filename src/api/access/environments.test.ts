@@ -94,6 +94,7 @@ test('a preview shows that an environment differs, but not which guess is right'
     (env: object) => service('till', env, false),
     (env: object) => shop(service('db', env), service('web', { COLOUR: 'green' }, null)),
   ]) {
+    await apply(wrap(ENV), '', VIEWER); // which marks the containers as a developer's
     expect((await preview(wrap(ENV))).effect).toBe('unchanged');
     const halfRight = await preview(wrap({ ...ENV, USER: 'a' }));
     expect(halfRight).toEqual(await preview(wrap({ USER: 'a', PASSWORD: 'b' })));

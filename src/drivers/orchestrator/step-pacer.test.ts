@@ -7,7 +7,7 @@ import { testInit } from '../../core/orchestrator/testing/init.ts';
 import { TestOrchestrator, web } from '../../core/orchestrator/testing/site.ts';
 import { StepPacer } from './step-pacer.ts';
 
-const SNAPSHOT_INDEX = 4;
+const SNAPSHOT_INDEX = 5;
 
 /** A follower that has received more entries than lead to a snapshot, all at once. */
 function duringSnapshot() {
