@@ -66,7 +66,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: '!request.isRead || (await group.log.confirmRead())',
     replace: 'true',
     mode: 'standing',
-    seed: 85,
+    seed: 501,
     caught: /serves a stale read/,
   },
   'starts no election for a request': {
