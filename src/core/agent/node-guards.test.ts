@@ -79,6 +79,17 @@ test.each([CLOSED, OF_DEVELOPER])('guards/earlier-use-continues: %j', (fields) =
   expect([emptied.stateOf('web-2'), emptied.stateOf('db-1')]).toEqual(['STARTING', 'REFUSED']);
 });
 
+test('a running container that a developer applies unchanged survives a power cut', () => {
+  const first = start(LACKING);
+  first.want([assignment('web-1', CONTAINER)]);
+  first.started('web-1');
+  first.want([assignment('web-1', OF_DEVELOPER)]);
+  const node = start(LACKING, first.saved);
+  expect(node.stateOf('web-1')).toBe('STARTING');
+  expect(explainAbove([node], assignment('web-2', OF_DEVELOPER))).toBeUndefined();
+  expect(summaryOf(node).conditions).toMatchObject([{ type: 'Unguarded' }]);
+});
+
 test('a developer can update a container that 0.1.0 has started', () => {
   const assignments = [assignment('web-1', CONTAINER)];
   const node = start(LACKING, { epoch: 'e', version: 0, assignments, refused: [], leaving: [] });

@@ -3,7 +3,8 @@
  *
  *  - guards/earlier-use-continues: A service that has relied on a guard of this node may run,
  *    restart and be updated here after the guard is lost, and the node reports a warning meanwhile.
- *    No service gains that right while the guard is lacking.
+ *    While the guard is lacking, only a program that comes to need it as it runs gains that right,
+ *    as when a developer applies an administrator's container unchanged.
  */
 
 import { levelOf } from '../base/ids.ts';
@@ -50,16 +51,13 @@ export class NodeGuards {
         if (GUARD_RULES[guard].isNeededBy({ ...one.spec, confined: true })) this.#add(guard, one);
   }
 
-  /** Records the uses of the guards that the node has. Returns whether one is new. */
+  /** Records the guards that the running programs need. Returns whether a use is new. */
   follow(): boolean {
-    const { lacking } = this;
     let hasAdded = false;
-    for (const guard of GUARDS) {
-      if (lacking === null || lacking[guard] !== undefined) continue;
+    for (const guard of this.lacking === null ? [] : GUARDS)
       for (const { assignment, isOutdated, isProcessRunning } of this.#instances.values())
         if (isProcessRunning && !isOutdated && GUARD_RULES[guard].isNeededBy(assignment.spec))
           hasAdded = this.#add(guard, assignment) || hasAdded;
-    }
     return hasAdded;
   }
 

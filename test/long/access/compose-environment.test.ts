@@ -122,7 +122,7 @@ test('a developer sees the values at every level', async () => {
 
 test('a user who may deploy but not read secrets learns no value, and loses none', async () => {
   const file = await writeProject('blog', 1);
-  await admin(`apply -f ${file} --yes`);
+  await succeeds(send('deployer', `apply -f ${file} --yes`));
   expect(await send('deployer', `diff -f ${file}`)).toMatchObject({ exitCode: 0 });
   const shown = (await send('deployer', 'get application blog -o yaml')).stdout;
   const refused = await send('deployer', 'apply -f -', shown);
