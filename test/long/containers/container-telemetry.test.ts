@@ -1,7 +1,9 @@
 /** The output of a real container reaches the collector from a one-box site below a region. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type DockerRig, startDockerRig } from '../../rig/docker.ts';
 import { TracedTree, WAIT_MS } from '../../rig/traced-tree.ts';
+import { applyAt } from '../../rig/two-teams.ts';
 
 let engine: DockerRig;
 let tree: TracedTree;
@@ -29,7 +31,9 @@ test('each line is exported once, across restarts of the site and of the contain
   await tree.applyExporter({ signals: ['output'] });
   await tree.untilDescribed('shop', /^ +\(here\) +output/m);
   const spec = { image, command: ['sh', '-c', SCRIPT], placement: { site: 'eu' } };
-  await team.apply('Service', 'till', { runtime: 'container', ...spec });
+  // The engine's runc is too old for a developer's container.
+  const metadata = { name: 'till', namespace: team.namespace };
+  await applyAt(site.api('root'), 'Service', metadata, { runtime: 'container', ...spec });
   const expected: string[] = [];
   const expectMore = async (...lines: string[]) => {
     expected.push(...lines);

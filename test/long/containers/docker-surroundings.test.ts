@@ -19,7 +19,7 @@ async function sh(script: string): Promise<string> {
 
 async function runServer(name: string, more: object = {}): Promise<void> {
   const command = ['nc', '-ll', '-p', '80', '-e', 'echo', name];
-  const ports = [{ name: 'http', containerPort: 80 }];
+  const ports = [{ name: 'http', containerPort: 80, reach: 'network' }];
   const spec = { runtime: 'container', image: IMAGE, command, ports, stopGrace: '1s', ...more };
   const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name }, spec };
   await site.api('root').apply([serviceSchema.parse(manifest)], { dryRun: false });

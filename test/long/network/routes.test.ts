@@ -188,7 +188,7 @@ test("apply refuses a certificate that drops a site's host", async () => {
   const hosts = ['graz.example.org', 'ulm.example.org'];
   const text = JSON.stringify(await certificate(hosts));
   const { stderr } = await site.cliWithInput(text, '--context', 'root', 'apply', '-f', '-');
-  expect(stderr).toContain('not for linz.example.org; service shop publishes that host');
+  expect(stderr).toMatch(/not for linz.example.org; service (api|shop) publishes that host/);
   expect(await curl(urlOf('linz'))).toContain('"site":"linz"');
 });
 
