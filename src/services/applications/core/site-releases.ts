@@ -192,6 +192,16 @@ function hasDeferredInstance(context: ViewContext, service: ServiceRecord): bool
   return findDeferredInstances(context, service).length > 0;
 }
 
+function hasUnsettledInstance(
+  { observations, state }: ViewContext,
+  service: ServiceRecord,
+): boolean {
+  const isUp = (one: InstanceRecord) => observations.isReady(one) || observations.isCompleted(one);
+  return state
+    .instancesOf(service.key)
+    .some((one) => one.leaving === null && (!isUp(one) || isOutdatedInstance(state, one)));
+}
+
 function isAwaitedMember(context: ViewContext, service: ServiceRecord): boolean {
   return !isStoppedEverywhere(context, service) && isUnderWay(context, service);
 }
@@ -226,7 +236,14 @@ function reportRemoved(
         ? canProgress(context, one, false)
         : context.observations.hasSession(one.child ?? '')),
   );
+  // Once it has stopped and the others are ready, the verdict is only a matter of time.
+  const isProving =
+    copies.length === 0 &&
+    isOnTrial(service) &&
+    !someSibling(context, service, hasUnsettledInstance);
   const state = copies.some((one) => context.observations.isReady(one)) ? 'RUNNING' : 'STARTING';
   const report = { ...blank, state, updateFailures: 0 } as const;
-  return isAwaited || isStopping ? { ...report, isQueued: true } : { ...report, isDeferred: true };
+  return isAwaited || isStopping || isProving
+    ? { ...report, isQueued: true }
+    : { ...report, isDeferred: true };
 }
