@@ -37,14 +37,9 @@ test('a team uploads only the layers that its own namespace lacks (images/own-na
   expect(await pushAsTeam('web:1', first)).toBe('image/web:1 unchanged\n');
   const second = await archive({ ...(await rig.image('2')), architectures: ['arm64', 'amd64'] });
   expect(await pushAsTeam('web:2', second)).toMatch(/\([\d.]+Ki new\)/);
-  await succeeds(
-    team.cli(
-      'apply',
-      '--wait',
-      '-f',
-      await rig.file(containerService('web', 'docker.io/library/web:2')),
-    ),
-  );
+  // The engine's runc is too old for a developer's container.
+  const web = await rig.file(containerService('web', 'docker.io/library/web:2'));
+  await succeeds(rig.cli('-n', 'blog', 'apply', '--wait', '-f', web));
   await rig.runs('web.blog', '2');
   expect(await succeeds(rig.cli('image', 'list'))).not.toContain('web:2');
   expect(await succeeds(rig.cli('image', 'list', '-A'))).toMatch(/^blog +web:2/m);
