@@ -79,7 +79,7 @@ test.each([CLOSED, OF_DEVELOPER])('guards/earlier-use-continues: %j', (fields) =
   expect([emptied.stateOf('web-2'), emptied.stateOf('db-1')]).toEqual(['STARTING', 'REFUSED']);
 });
 
-test('a running container that a developer applies unchanged survives a power cut', () => {
+test('a running container that a developer applies unchanged may restart, but not change', () => {
   const first = start(LACKING);
   first.want([assignment('web-1', CONTAINER)]);
   first.started('web-1');
@@ -88,6 +88,12 @@ test('a running container that a developer applies unchanged survives a power cu
   expect(node.stateOf('web-1')).toBe('STARTING');
   expect(explainAbove([node], assignment('web-2', OF_DEVELOPER))).toBeUndefined();
   expect(summaryOf(node).conditions).toMatchObject([{ type: 'Unguarded' }]);
+
+  node.want([assignment('web-2', { ...OF_DEVELOPER, image: 'other' })]);
+  expect(node.stateOf('web-2')).toBe('REFUSED');
+  const restarted = start(LACKING, node.saved && { ...node.saved, assignments: [], version: 0 });
+  restarted.want([assignment('web-3', OF_DEVELOPER)]);
+  expect(restarted.stateOf('web-3')).toBe('STARTING');
 });
 
 test('a developer can update a container that 0.1.0 has started', () => {

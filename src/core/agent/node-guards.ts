@@ -3,10 +3,11 @@
  *
  *  - guards/earlier-use-continues: A service that has relied on a guard of this node may run,
  *    restart and be updated here after the guard is lost, and the node reports a warning meanwhile.
- *    While the guard is lacking, only a program that comes to need it as it runs gains that right,
- *    as when a developer applies an administrator's container unchanged.
+ *    While the guard is lacking, no service gains that right. A program that comes to need it as it
+ *    runs, because a developer has applied an administrator's container unchanged, may only restart.
  */
 
+import { isEqual } from '../base/equal.ts';
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
 import {
@@ -20,6 +21,7 @@ import { describeLack } from '../model/conditions.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { GuardLack } from '../model/messages/summary.ts';
 import type { PlainSpec } from '../model/spec/service.ts';
+import { describeProgram } from '../model/spec/spec-change.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { GuardUse, StoredAssignments } from './stored-assignments.ts';
 
@@ -44,21 +46,32 @@ export class NodeGuards {
    * record. Any of their containers may be a developer's, because 0.1.0 did not note the sender.
    */
   restore({ assignments, guardUses, refused }: StoredAssignments): void {
-    for (const use of guardUses ?? []) this.#uses.set(keyOf(use), use);
-    if (guardUses) return;
-    for (const one of assignments.filter(({ id }) => !refused.some((other) => other.id === id)))
-      for (const guard of GUARDS)
-        if (GUARD_RULES[guard].isNeededBy({ ...one.spec, confined: true })) this.#add(guard, one);
+    const usesOf = (one: Assignment) =>
+      GUARDS.filter((guard) => GUARD_RULES[guard].isNeededBy({ ...one.spec, confined: true })).map(
+        (guard) => useOf(guard, one),
+      );
+    const admitted = assignments.filter(({ id }) => !refused.some((other) => other.id === id));
+    for (const use of guardUses ?? admitted.flatMap(usesOf)) this.#uses.set(keyOf(use), use);
   }
 
   /** Records the guards that the running programs need. Returns whether a use is new. */
   follow(): boolean {
-    let hasAdded = false;
-    for (const guard of this.lacking === null ? [] : GUARDS)
-      for (const { assignment, isOutdated, isProcessRunning } of this.#instances.values())
-        if (isProcessRunning && !isOutdated && GUARD_RULES[guard].isNeededBy(assignment.spec))
-          hasAdded = this.#add(guard, assignment) || hasAdded;
-    return hasAdded;
+    const { lacking } = this;
+    if (lacking === null) return false;
+    const found = new Map<string, GuardUse>();
+    for (const guard of GUARDS)
+      for (const { assignment, isOutdated, isProcessRunning } of this.#instances.values()) {
+        const { service, spec } = assignment;
+        if (!isProcessRunning || isOutdated || !GUARD_RULES[guard].isNeededBy(spec)) continue;
+        const use = useOf(guard, assignment);
+        const known = this.#uses.get(keyOf(use));
+        if (known && known.program === undefined) continue;
+        if (lacking[guard] === undefined) found.set(keyOf(use), use);
+        else found.set(keyOf(use), { ...use, program: describeProgram(service, spec) });
+      }
+    const added = [...found].filter(([key, use]) => !isEqual(use, this.#uses.get(key)));
+    for (const [key, use] of added) this.#uses.set(key, use);
+    return added.length > 0;
   }
 
   /** Forgets the services that have left, unless they could not return. */
@@ -74,8 +87,10 @@ export class NodeGuards {
       if (lacking[guard] === undefined && !present.has(key)) this.#uses.delete(key);
   }
 
-  isExempt(guard: GuardName, instance: InstanceName): boolean {
-    return this.#uses.has(keyOf(useOf(guard, instance)));
+  isExempt(guard: GuardName, instance: InstanceName, spec: PlainSpec): boolean {
+    const use = this.#uses.get(keyOf(useOf(guard, instance)));
+    if (use?.program === undefined) return use !== undefined;
+    return use.program === describeProgram(use.service, spec);
   }
 
   /** Why the program may not start here, or null. A task has no `instance`, and is never exempt. */
@@ -83,7 +98,7 @@ export class NodeGuards {
     for (const guard of GUARDS) {
       const remedy = this.lacking?.[guard];
       if (remedy === undefined || !GUARD_RULES[guard].isNeededBy(spec)) continue;
-      if (!instance || !this.isExempt(guard, instance))
+      if (!instance || !this.isExempt(guard, instance, spec))
         return `the node ${describeLack({ guard, remedy })}`;
     }
     return null;
@@ -112,13 +127,6 @@ export class NodeGuards {
           : [...new Set(hashes)].sort((a, b) => a - b);
       return { guard, remedy: remedy.slice(0, limits.conditionLength), exempt };
     });
-  }
-
-  #add(guard: GuardName, instance: InstanceName): boolean {
-    if (this.isExempt(guard, instance)) return false;
-    const use = useOf(guard, instance);
-    this.#uses.set(keyOf(use), use);
-    return true;
   }
 }
 

@@ -43,6 +43,8 @@ export interface GuardUse {
   readonly service: string;
   /** How many levels above the node's parent the service was declared. */
   readonly level: number;
+  /** The only program that may run without the guard, as `describeProgram` writes it. */
+  readonly program?: string | undefined;
 }
 
 export interface RefusedAssignment {
@@ -96,7 +98,14 @@ const storedAssignmentsSchema = z.object({
     ),
   ),
   guardUses: z.optional(
-    z.array(z.object({ guard: z.enum(GUARDS), service: z.string(), level: z.int() })),
+    z.array(
+      z.object({
+        guard: z.enum(GUARDS),
+        service: z.string(),
+        level: z.int(),
+        program: z.optional(z.string()),
+      }),
+    ),
   ),
   migrated: z.optional(
     z.array(

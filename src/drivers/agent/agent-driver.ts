@@ -330,7 +330,7 @@ export class AgentDriver {
       ...this.#components.services,
       rules: this.#components.networkRules,
       pickPort: () => this.ports.pickForListener(),
-      mayStayOpen: (instance) => this.core.guards.isExempt('ports', instance),
+      mayStayOpen: (instance) => this.core.guards.isExempt('ports', instance, instance.spec),
       running: () => this.core.running,
       socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
