@@ -85,7 +85,7 @@ export function errorsPage(): string {
   );
   return `# Errors
 
-Every error that Tendril answers or prints is one of these. The API sends the status and one shape of body; the command line prints message, details and hint, and its exit codes are grouped in \`tendril --help\`.
+Every error that Tendril answers or prints is one of these. The API sends the status and one shape of body; the command line prints message, details and hint, and its exit codes are grouped in \`tendril help --all\`.
 
 \`\`\`json
 {

@@ -4,7 +4,6 @@ import type { CommandEntry } from './command-list.ts';
 /** Global flags that take a value. They can appear before the name of the command. */
 const GLOBAL_VALUE_FLAGS = new Set([
   '--context',
-  '--cluster',
   '-n',
   '--namespace',
   '--server',

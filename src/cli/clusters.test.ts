@@ -45,23 +45,20 @@ describe('--site', () => {
       rig.run('--site eu/munich get svc pos -o name'),
       rig.run('get svc pos -o name --site eu/munich'),
       rig.run('get svc pos -o name', { env: { TENDRIL_SITE: 'eu/munich' } }),
-      rig.run('--cluster eu/munich get svc pos -o name'),
-      rig.run('get svc pos -o name --cluster eu/munich'),
-      rig.run('get svc pos -o name', { env: { TENDRIL_CLUSTER: 'eu/munich' } }),
     ])
       expect(await run).toMatchObject({ code: 0, stdout: 'service/pos\n' });
   });
 
   it.each(['eu/', '../tokens', 'EU', 'eu?x'])('refuses the path %s', async (path) => {
-    expect(await rig.run(`get svc --cluster ${path}`)).toMatchObject({
+    expect(await rig.run(`get svc --site ${path}`)).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('expected a site such as garching'),
     });
   });
 
   it.each([
-    ['--cluster eu/munic get svc', 'munich?\n  hint: List them: tendril --site eu get sites'],
-    ['--cluster eu/munich get svc poss', 'pos?\n  hint: List them: tendril --site eu/munich get'],
+    ['--site eu/munic get svc', 'munich?\n  hint: List them: tendril --site eu get sites'],
+    ['--site eu/munich get svc poss', 'pos?\n  hint: List them: tendril --site eu/munich get'],
   ])('%s suggests a name', async (words, said) => {
     expect((await rig.run(words)).stderr).toContain(`did you mean ${said}`);
   });
@@ -83,11 +80,11 @@ describe('--site', () => {
   });
 
   it('completes the names of the cluster', async () => {
-    expect((await rig.run('__complete --cluster eu/munich scale po')).stdout).toBe('pos\n');
+    expect((await rig.run('__complete --site eu/munich scale po')).stdout).toBe('pos\n');
   });
 });
 
-describe('get --all-clusters', () => {
+describe('get --all-sites', () => {
   it('lists what clusters have declared, at any depth, and not the work of the parent', async () => {
     const { stdout, stderr } = await rig.run('get svc -A');
     expect(firstColumns(stdout)).toEqual(['SITE NAME', '- web', 'eu/munich pos']);

@@ -1,4 +1,4 @@
-/** All commands, as `tendril --help` lists them. The code of a command loads when it is called. */
+/** All commands, as `tendril help --all` lists them. A command's code loads when it is called. */
 
 import type { Command } from 'commander';
 import { CLI_FEATURES } from '../features/cli.ts';

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VIEWER } from '../api/testing/memory-backend.ts';
+import { COMMANDS } from './command-list.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import { assignedServiceView } from './testing/views.ts';
 
@@ -131,16 +132,19 @@ describe('exit codes and errors', () => {
 
   it('help and version succeed without an orchestrator', async () => {
     expect(await ok('')).toContain('Usage: tendril COMMAND [options]');
-    expect(await ok('--help')).toContain('  130  interrupted by Ctrl-C');
+    expect(await ok('help --all')).toContain('  130  interrupted by Ctrl-C');
     expect(await ok('help get')).toContain('Examples:');
     expect(await ok('--version')).toBe('0.1.0\n');
     expect(await ok('version')).toMatch(/^tendril 0\.1\.0 \(Node /);
   });
 
-  it('help leads with the most used commands, and fits a terminal of 80 columns', async () => {
-    const [usage, description, first] = (await ok('--help')).split('\n\n');
-    expect(first).toMatch(/^Most used:\n/);
-    expect(`${usage}\n${description}\n${first}`).toMatch(/^(.{0,80}\n){1,20}.{0,80}$/);
+  it('help fits a terminal of 80 by 24, and help --all has every command', async () => {
+    const short = await ok('--help');
+    expect(short).toMatch(/^(.{0,80}\n){1,23}$/);
+    expect(short).toContain('Most used:\n');
+    const all = await ok('help --all');
+    for (const { name } of COMMANDS) expect(all).toContain(`\n  ${name} `);
+    expect(all).toContain('--site <path>');
   });
 
   it('schema prints only JSON', async () => {

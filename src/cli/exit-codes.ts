@@ -1,4 +1,4 @@
-/** The exit codes of the program, for scripts. `tendril --help` lists them. */
+/** The exit codes of the program, for scripts. `tendril help --all` lists them. */
 import type { ErrorCode } from '../core/model/errors.ts';
 import { CLI_FEATURES } from '../features/cli.ts';
 

@@ -21,13 +21,6 @@ export function selectorOption(text: string): Selector {
   return selector.value;
 }
 
-/** Returns a hidden option that is another spelling of the option whose value is in `attribute`. */
-export function aliasOption(flags: string, attribute: string): Option {
-  const option = new Option(flags).hideHelp();
-  option.attributeName = () => attribute;
-  return option;
-}
-
 /** The help text of `-f`. */
 export const FILES =
   'file, directory (its .yaml, .yml and .json files) or - for standard input; can be repeated';

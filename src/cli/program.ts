@@ -10,7 +10,7 @@ import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP, SUBCOMMANDS } from './
 import { requireLocal } from './context/cli-only.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
-import { aliasOption, durationOption } from './options.ts';
+import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
 
@@ -27,7 +27,7 @@ export async function buildProgram(
   words: readonly string[],
   options: ProgramOptions = {},
 ): Promise<Command> {
-  const program = programWithFlags(shell, words);
+  const program = programWithFlags(shell, words, options.whole ?? asksForAllHelp(words));
   const entries = [...(options.more ?? []), ...COMMANDS];
   for (const entry of entries.sort((a, b) => GROUPS.indexOf(a.group) - GROUPS.indexOf(b.group))) {
     if (options.whole || isCalled(entry, words)) {
@@ -49,7 +49,7 @@ export async function buildProgram(
   return program;
 }
 
-function programWithFlags(shell: Shell, words: readonly string[]): Command {
+function programWithFlags(shell: Shell, words: readonly string[], isWhole: boolean): Command {
   // `rollout pin` has a `--version` of its own.
   const versionFlags = calledCommand(words) === 'rollout' ? '-V' : '-V, --version';
   return new Command('tendril')
@@ -61,7 +61,6 @@ function programWithFlags(shell: Shell, words: readonly string[]): Command {
       '--site <path>',
       'work at this site or region, through the orchestrator: garching, eu/munich (TENDRIL_SITE)',
     )
-    .addOption(aliasOption('--cluster <path>', 'site'))
     .option(
       '-n, --namespace <name>',
       'work in this namespace (TENDRIL_NAMESPACE; default: from the context)',
@@ -87,13 +86,14 @@ function programWithFlags(shell: Shell, words: readonly string[]): Command {
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
+        .option('--all', 'list all commands, global options and exit codes')
         .helpOption(false)
         .helpGroup(HELP_GROUP)
         .summary('show help for a command'),
     )
     .configureHelp({
       sortSubcommands: false,
-      formatHelp: formatCommandsFirst,
+      formatHelp: (command, helper) => formatHelp(command, helper, isWhole),
       helpWidth: Math.min(shell.stdout.columns ?? 100, 100),
     })
     .configureOutput({
@@ -107,16 +107,20 @@ function programWithFlags(shell: Shell, words: readonly string[]): Command {
       },
     })
     .exitOverride()
-    .addHelpText('after', afterHelp);
+    .addHelpText('after', isWhole ? afterHelp : FIRST_STEPS);
 }
 
-/** Commander puts the options first, which would push the most used commands off the screen. */
-function formatCommandsFirst(command: Command, helper: Help): string {
+function asksForAllHelp(words: readonly string[]): boolean {
+  return calledCommand(words) === undefined && words.includes('--all');
+}
+
+/** The program's own help fits one screen, unless it is whole. Its options come last. */
+function formatHelp(command: Command, helper: Help, isWhole: boolean): string {
   const text = Help.prototype.formatHelp.call(helper, command, helper);
   if (command.parent) return text;
-  const sections = text.trimEnd().split('\n\n');
-  const isOptions = (section: string) => Number(section.startsWith('Options:'));
-  return `${sections.sort((a, b) => isOptions(a) - isOptions(b)).join('\n\n')}\n`;
+  const [usage, description, options, mostUsed, ...others] = text.trimEnd().split('\n\n');
+  const sections = [usage, description, mostUsed, ...(isWhole ? [...others, options] : [])];
+  return `${sections.join('\n\n')}\n`;
 }
 
 /** `words`: the arguments of the program. Resolves to the exit code and never rejects. */
@@ -136,7 +140,7 @@ export async function runProgram(
       return EXIT_CODES.ok.code;
     }
     const program = await buildProgram(shell, words, options);
-    if (words.length === 0) {
+    if (words.length === 0 || asksForAllHelp(words)) {
       program.outputHelp();
       return EXIT_CODES.ok.code;
     }
@@ -192,7 +196,7 @@ function addHints(command: Command): void {
   if (command.parent && command.commands.length === 0)
     command.addHelpText(
       'after',
-      '\nGlobal options, for example --context and --site: tendril --help',
+      '\nGlobal options, for example --context and --site: tendril help --all',
     );
   else if (command.parent) command.helpCommand(false);
   // Without `--`, an option for the other program is mistaken for an option of tendril.
@@ -205,6 +209,12 @@ function addHints(command: Command): void {
 function fullName(command: Command): string {
   return command.parent ? `${fullName(command.parent)} ${command.name()}` : command.name();
 }
+
+const FIRST_STEPS = `
+First steps:
+  $ tendril up                        # start a node, then open a new terminal
+  $ tendril apply -f web.yaml --wait  # deploy the services in a file
+  $ tendril help --all                # all commands, options and exit codes`;
 
 function afterHelp(): string {
   const codes = Object.values(EXIT_CODES).map(
@@ -224,10 +234,5 @@ Environment:
 Documentation:
   Messages refer to pages such as docs/README.md. They are in the folder where
   tendril is installed, which is /usr/lib/tendril for the Debian package.
-
-First steps:
-  $ tendril up                        # start a node, then open a new terminal
-  $ tendril apply -f web.yaml --wait  # deploy the services in a file
-  $ tendril get services
-  $ tendril describe service web      # see why it is not running`;
+${FIRST_STEPS}`;
 }

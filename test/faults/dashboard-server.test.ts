@@ -64,7 +64,7 @@ test('dashboard/single-use-code, dashboard/cookie-and-key: a link works once, an
 });
 
 test('the proxy passes on errors, streams and terminals, also for a cluster', async () => {
-  const { call, cookie, key, origin } = await openProxySession(site, '--cluster', 'garching');
+  const { call, cookie, key, origin } = await openProxySession(site, '--site', 'garching');
   const missing = await call('/v1/services/absent');
   expect(await missing.json()).toMatchObject({ error: { code: 'not_found' } });
   const { items } = (await (await call('/v1/instances')).json()) as { items: { id: string }[] };

@@ -11,7 +11,7 @@ beforeAll(async () => {
 afterAll(() => site?.close());
 
 const atDesk = (...words: string[]) => site.cli('--context', 'root', ...words);
-const atSite = (...words: string[]) => atDesk('--cluster', 'garching', ...words);
+const atSite = (...words: string[]) => atDesk('--site', 'garching', ...words);
 
 const POS = `apiVersion: tendril/v1
 kind: Service

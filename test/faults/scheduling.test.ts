@@ -43,7 +43,7 @@ function plannedMoves(orchestrator: string, count: number) {
 test('the module of a cluster places instances, and rebalance moves them to new nodes', async () => {
   await site.apply('root', 'web', { replicas: 2 });
   await runsOn('farm/farm-2', 'farm/farm-2');
-  const { stdout: decision } = await cli('--cluster', 'farm', 'decisions', 'show', '2');
+  const { stdout: decision } = await cli('--site', 'farm', 'decisions', 'show', '2');
   expect(decision).toContain('the only candidate that the policy module accepts');
   expect(decision).toContain('Rejected: 1 by the policy module.');
 
@@ -52,7 +52,7 @@ test('the module of a cluster places instances, and rebalance moves them to new 
     site.addNode('office', 'root'),
   ]);
   await plannedMoves('farm', 2);
-  const { stdout: inFarm } = await cli('rebalance', 'web', '--cluster', 'farm', '--max-moves', '1');
+  const { stdout: inFarm } = await cli('rebalance', 'web', '--site', 'farm', '--max-moves', '1');
   expect(inFarm).toMatch(/web +farm-2 +roof +better by the policy module\n\n1 instance is moving/);
   expect(inFarm).toContain('More moves would help');
   await runsOn('farm/farm-2', 'farm/roof');

@@ -117,9 +117,9 @@ test('a binding to the site gives nothing above it', async () => {
 
 test('the commands of a developer work, also in the site', async () => {
   await writeFile(join(site.directory, 'tulip.json'), JSON.stringify(manifestOf('Service', OWN)));
-  const commands = ['status', 'top', 'get services --all-clusters', 'apply -f tulip.json --wait'];
+  const commands = ['status', 'top', 'get services --all-sites', 'apply -f tulip.json --wait'];
   const ofService = ['describe service tulip', 'logs tulip', 'exec tulip -- true'];
-  const inSite = ofService.map((line) => `--cluster region/site ${line}`);
+  const inSite = ofService.map((line) => `--site region/site ${line}`);
   for (const line of [...commands, ...ofService, ...inSite]) {
     const { exitCode, stderr, stdout } = await cli('developer', `-n ${OWN.namespace} ${line}`);
     expect(exitCode, `${line}: ${stderr}`).toBe(0);
@@ -149,7 +149,7 @@ test('the commands of a provider work, and show nothing of the teams', async () 
 });
 
 test('the commands of a user of one site work from the root', async () => {
-  const listed = await cli('visitor', `-n ${OWN.namespace} get services --all-clusters`);
+  const listed = await cli('visitor', `-n ${OWN.namespace} get services --all-sites`);
   expect(listed.stdout, listed.stderr).toMatch(/^region\/site +tulip/m);
   expect((await cli('visitor', 'doctor')).stdout).toMatch(/token +accepted/);
 });

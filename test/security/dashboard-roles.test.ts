@@ -123,7 +123,7 @@ test('a provider sees machines, and nothing of their users', async () => {
 });
 
 test('a user of one cluster finds the way there', async () => {
-  const { page, refused } = await openAs('uli', '--role', 'provider', '--in-cluster', 'ulm');
+  const { page, refused } = await openAs('uli', '--role', 'provider', '--in-site', 'ulm');
   expect(await buttonsAt(page, '#/')).toEqual([]);
   await page.getByRole('link', { name: 'ulm', exact: true }).click();
   await page.getByRole('link', { name: 'Nodes' }).waitFor();

@@ -168,7 +168,7 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   const first = await tokenOf('ada');
 
   // At the same time, because the provider ends a login whose refresh token is used twice.
-  const answers = await Promise.all([asAda('whoami'), asAda('whoami', '--cluster', 'ulm')]);
+  const answers = await Promise.all([asAda('whoami'), asAda('whoami', '--site', 'ulm')]);
   for (const { stderr, stdout } of answers)
     expect(stdout, stderr).toMatch(/oidc:ada@example.org.*developer/s);
   expect(await tokenOf('ada')).not.toBe(first);

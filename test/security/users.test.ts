@@ -31,7 +31,7 @@ async function runAs(token: string, orchestrator: string, line: string) {
 }
 
 test('a binding to a cluster two levels down holds there, also after a restart alone', async () => {
-  const token = await createUser('bob --role operator --in-cluster region/munich');
+  const token = await createUser('bob --role operator --in-site region/munich');
   const bob = asHolderOf(deployment, 'region/munich', token);
   await deployment.until('munich knows bob', () => bob.whoami(), 20_000);
   expect((await asHolderOf(deployment, 'region', token).whoami()).permissions).toEqual([]);
@@ -84,7 +84,7 @@ test('site-token/reveals-no-token, site-token/matching-ca-only: whatever token a
   await once(thief.listen(0, '127.0.0.1'), 'listening');
   const server = `--server 127.0.0.1:${(thief.address() as AddressInfo).port}`;
   await writeFile(join(deployment.directory, 'munich.pem'), caPem ?? '');
-  await runAs(token, 'root', 'context add erin --cluster region/munich');
+  await runAs(token, 'root', 'context add erin --site region/munich');
   for (const line of [
     `${server} --token ${token} --server-site region/munich`,
     `${server} --token ${token} --ca munich.pem`,
@@ -95,7 +95,7 @@ test('site-token/reveals-no-token, site-token/matching-ca-only: whatever token a
     await deployment.cli(...line.split(' '), 'whoami');
   thief.close().closeAllConnections();
 
-  const printed = await runAs(token, 'root', 'token for-site --cluster region/munich');
+  const printed = await runAs(token, 'root', 'token for-site --site region/munich');
   const siteToken = printed.stdout.trim();
   expect([...loot]).toEqual([siteToken]);
   expect(await acceptedAt(siteToken)).toEqual(['munich']);
@@ -168,7 +168,7 @@ test.each(['/v1/tokens', '/v1/clusters/region/api/tokens'])(
 );
 
 test('a refused role leaves no user, and the last administrator stays', async () => {
-  for (const scope of ['--namespace nowhere', '--in-cluster region/nowhere'])
+  for (const scope of ['--namespace nowhere', '--in-site region/nowhere'])
     expect((await admin(`user create eve --role viewer ${scope}`)).stderr).toContain('nowhere');
   expect((await admin('user list')).stdout).not.toContain('eve ');
   const { token } = await deployment.target('root');

@@ -23,13 +23,7 @@ import {
 import { resolveName } from '../names/resolve-names.ts';
 import { withInstance } from '../names/with-instance.ts';
 import { namesOfKind } from '../namespaces.ts';
-import {
-  addExamples,
-  addOutputOption,
-  aliasOption,
-  type OutputFormat,
-  selectorOption,
-} from '../options.ts';
+import { addExamples, addOutputOption, type OutputFormat, selectorOption } from '../options.ts';
 import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { formatJson } from '../output/json.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
@@ -68,7 +62,6 @@ export function register(program: Command, shell: Shell): void {
     )
     .option('--service <name>', 'show only the instances of this service')
     .option('-A, --all-sites', 'list all namespaces, including resources declared at sites')
-    .addOption(aliasOption('--all-clusters', 'allSites'))
     .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')
     .option('--no-headers', 'print the table without its header');

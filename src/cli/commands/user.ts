@@ -10,7 +10,7 @@ import { addRevokeOptions, type RevokeFlags, revoke } from '../confirm/revoke.ts
 import { withClient } from '../connect.ts';
 import { HintedError } from '../hinted-error.ts';
 import { nameOf } from '../kinds.ts';
-import { addExamples, addOutputOption, aliasOption, durationOption } from '../options.ts';
+import { addExamples, addOutputOption, durationOption } from '../options.ts';
 import { formatTime } from '../output/age.ts';
 import { formatJson } from '../output/json.ts';
 import { grantRole, type RoleInScope, revokeRole } from '../role-bindings.ts';
@@ -127,8 +127,7 @@ function addRoleOptions(command: Command): Command {
       '--in-site <path>',
       'limit the role to this site, or to this region and its sites; can be repeated',
       addPath,
-    )
-    .addOption(aliasOption('--in-cluster <path>', 'inSite').argParser(addPath));
+    );
 }
 
 /**

@@ -151,7 +151,7 @@ function environmentFlags(env: Shell['env']): ConnectionFlags {
     server: env.TENDRIL_SERVER || undefined,
     token: env.TENDRIL_TOKEN || undefined,
     ca: env.TENDRIL_CA || undefined,
-    site: env.TENDRIL_SITE || env.TENDRIL_CLUSTER || undefined,
+    site: env.TENDRIL_SITE || undefined,
     serverSite: env.TENDRIL_SERVER_SITE || undefined,
     namespace: env.TENDRIL_NAMESPACE || undefined,
   };

@@ -72,5 +72,5 @@ test('each node runs the variant that it can, and fetches only its artifacts', a
   expect(await hasBlob('qemu', guest.kernel)).toBe(true);
   expect(await hasBlob('docker', guest.kernel)).toBe(false);
   expect(await tendril('describe', 'service', 'web')).toMatch(/web-\d +RUNNING +gate +qemu .* vm /);
-  expect(await tendril('--cluster', 'gate', 'get', 'services')).toContain('container,vm');
+  expect(await tendril('--site', 'gate', 'get', 'services')).toContain('container,vm');
 });

@@ -47,7 +47,7 @@ const beginCli = (...words: string[]) => RunningCli.start(site, ...words);
 test.each([
   ['the leader', ['--context', 'root']],
   ['a follower', ['--context', 'follower']],
-  ['a follower and the API of the cluster', ['--context', 'follower', '--cluster', 'garching']],
+  ['a follower and the API of the cluster', ['--context', 'follower', '--site', 'garching']],
 ])('exec has input, output, errors and an exit code through %s', async (_way, flags) => {
   const script = 'cat; echo $GREETING >&2; exit 3';
   const input = randomBytes(500_000).toString('hex');
@@ -81,7 +81,7 @@ test('a viewer can use only top', async () => {
   const runs = await Promise.all(
     [
       ['exec', 'web', '--', 'true'],
-      ['--cluster', 'garching', 'exec', 'web', '--', 'true'],
+      ['--site', 'garching', 'exec', 'web', '--', 'true'],
       ['cp', 'web:/etc/passwd', 'stolen'],
       ['cp', 'note.txt', 'web:'],
       ['port-forward', 'echo', ':echo'],

@@ -120,7 +120,7 @@ test('a cluster that ends gives its work to the others, and its nodes return', a
 });
 
 test('the users of a cluster need no root, and their services run without it', async () => {
-  await atSite('--context', 'root', 'context', 'add', '--cluster', 'milan-north-m1');
+  await atSite('--context', 'root', 'context', 'add', '--site', 'milan-north-m1');
   // Otherwise the orchestrator would have to vouch for them.
   expect(await inCluster('events')).not.toContain('cannot reach it over UDP');
   await network.cut(['root']);

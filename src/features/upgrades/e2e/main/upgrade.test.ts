@@ -39,13 +39,13 @@ test('an upgrade reaches node, cluster and root, and touches no instance', {
   expect((await site.api('root').status()).software).toBe('9.0.0');
   expect(await site.running('root', 'web', 1)).toMatchObject([{ id: instance?.id, restarts: 0 }]);
   expect(site.instanceProcesses()).toEqual(processes);
-  const events = await site.cli('--context', 'root', '--cluster', 'garching', 'events');
+  const events = await site.cli('--context', 'root', '--site', 'garching', 'events');
   expect(events.stdout).toMatch(/node\/garching +upgraded to 9.0.0 \(by token \w+ of the parent\)/);
   // The process that the test has started runs the new version, and no other process is left.
   const { pid } = site.root;
   expect(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')).toBe('');
 
-  expect((await upgrade('--cluster', 'garching')).stdout).toContain(
+  expect((await upgrade('--site', 'garching')).stdout).toContain(
     '\ngarching/garching: already has 9.0.0\n2 unchanged\n',
   );
 });
