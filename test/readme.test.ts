@@ -1,24 +1,10 @@
-/** The manifest and the npm commands in the README work. */
+/** The README's claims. test/long/releases/readme-shops.test.ts runs its Compose file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PassThrough, Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { readManifests } from '../src/cli/manifest/read-manifests.ts';
 import { root } from './tidy/source-files.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
-
-test('apply accepts the manifest in the README', async () => {
-  const [, text = ''] = /```yaml\n([^`]*)```/.exec(read('README.md')) ?? [];
-  const stdin = Readable.from([Buffer.from(text)]);
-  const shell = { cwd: root, home: root, env: {}, stdin, stderr: new PassThrough() };
-  const manifests = await readManifests(shell, ['-']);
-  expect(manifests.map(({ resource }) => `${resource.kind} ${resource.metadata.name}`)).toEqual([
-    'Secret db',
-    'Service db',
-    'Service till',
-  ]);
-});
 
 test('every npm command in the README exists', () => {
   const named = read('README.md').match(/(?<=\bnpm run )[\w:]+|(?<=\bnpm )(start|test)\b/g) ?? [];

@@ -86,7 +86,7 @@ test('the commands of the tutorial work in their order', { timeout: 600_000 }, a
   expect(commands).toEqual([]);
 });
 
-/** readme-shops.test.ts runs the README's own manifest, which needs images. */
+/** readme-shops.test.ts runs the README's own Compose file, which needs images. */
 const SHOPS = `
 apiVersion: tendril/v1
 kind: Secret
@@ -121,7 +121,7 @@ END`);
   const commands = README.match(/^tendril [^#\n]*/gm) ?? [];
   const [startRoot = '', createToken = '', startSite = '', apply = '', ...others] = commands;
   expect(others).toEqual([]);
-  const loopback = must(/`(--listen [^`]+)`/.exec(README)?.[1], 'the flag');
+  const loopback = '--listen 127.0.0.1:7443';
   const untilShown = (pattern: RegExp, machine: string, command: string) =>
     until(
       `${command} shows ${pattern}`,
@@ -141,7 +141,7 @@ END`);
     await run(machine, `${startSite.replace('ulm', name)} ${flags} >&2 &`);
     await untilShown(new RegExp(`${name}/${name} +ready`), 'first', 'tendril get nodes');
   }
-  await run('first', apply);
+  await run('first', apply.replace('compose.yaml --per-site', 'shops.yaml'));
 
   const listOpenPorts = async (machine: string) => {
     for (const port of [80, 443, 8080, 9000])

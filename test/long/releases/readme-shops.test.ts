@@ -1,6 +1,9 @@
-/** The manifest in the README runs at two one-box shops, with Debian's Postgres for both images. */
+/**
+ * examples/shops.yaml and the README's Compose file run at two one-box shops, with Debian's
+ * Postgres for both images.
+ */
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -20,8 +23,7 @@ let fleet: Deployment;
 let manifest: string;
 
 beforeAll(async () => {
-  const [, text = ''] =
-    /```yaml\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
+  const text = await readFile(join(root, 'examples/shops.yaml'), 'utf8');
   // The till's image would start a second database.
   manifest = text.replace(TILL_IMAGE, `${TILL_IMAGE}\n  command: [httpd, -f, -p, "8080"]`);
   network = await Network.open();
@@ -90,4 +92,22 @@ test.each([
   expect(stderr).toContain(fact);
   expect(exitCode).not.toBe(0);
   for (const shop of SHOPS) expect(await query(shop, 'select shop from sales')).toBe(`${shop}\n`);
+});
+
+test("the README's Compose file gives each shop a till and a database", {
+  timeout: 600_000,
+}, async () => {
+  await succeeds(fleet.cli('--context', 'root', 'delete', 'service', 'till', '--yes'));
+  const [, text = ''] =
+    /```yaml\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
+  const file = join(fleet.directory, 'compose.yaml');
+  await writeFile(file, text.replace(TILL_IMAGE, `${TILL_IMAGE}\n    command: httpd -f -p 8080`));
+  await succeeds(fleet.cli('--context', 'root', 'apply', '-f', file, '--per-site', '--wait'));
+  for (const shop of SHOPS) {
+    const psql = ['psql', '-U', 'postgres', '-qAtc', 'select 6 * 7'];
+    const ask = () => succeeds(fleet.cli('--context', shop, 'exec', 'shop/till', '--', ...psql));
+    expect(await fleet.until(`the database in ${shop} responds`, ask, BOUND_MS)).toBe('42\n');
+    const url = `http://${fleet.node(shop).place?.address}:8080/etc/passwd`;
+    expect(await runOnLan('busybox', 'wget', '-qO-', url)).toContain('postgres');
+  }
 });
