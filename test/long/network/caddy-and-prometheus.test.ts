@@ -49,7 +49,7 @@ test('Prometheus finds a service and reads its metrics through the root', async 
   const { caPem, server } = await site.target('root');
   await write('tendril-token', await site.token('root', 'viewer'));
   await write('tendril-ca.pem', caPem ?? '');
-  const page = await readFile(join(CHECKOUT, 'docs/how-to/operations.md'), 'utf8');
+  const page = await readFile(join(CHECKOUT, 'docs/how-to/alerts.md'), 'utf8');
   const [, shown = ''] = /```yaml\n(scrape_configs:[^`]*)```/.exec(page) ?? [];
   const config = shown
     .replace('https://HOST:7443', server)
