@@ -1,5 +1,5 @@
 /**
- * Debian's Mosquitto with the very configuration that docs/how-to/external-broker.md gives to
+ * Debian's Mosquitto with the very configuration that docs/how-to/replicas.md gives to
  * operators. Loopback, free port.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -11,7 +11,7 @@ import type { Certificates } from './certificates.ts';
 import { freePort } from './free-port.ts';
 import { killed } from './killed.ts';
 
-const DOCUMENT = join(import.meta.dirname, '../../docs/how-to/external-broker.md');
+const DOCUMENT = join(import.meta.dirname, '../../docs/how-to/replicas.md');
 const PROGRAM = '/usr/sbin/mosquitto';
 
 /** The block of the document whose first line is a comment with the file's name. */
