@@ -1,10 +1,18 @@
 /**
- * Committed placements per second: an orchestrator core on the real log, with 10,000 simulated
- * children. All services are requested at once. The time ends when all instances have been sent to
- * the children.
- * With three replicas, the leader runs in this process. Each follower has its own process, its own
- * disk and a core that applies the committed entries. For comparison, the same entries are
- * committed without the cores, which shows the limit of disk and links.
+ * Committed placements per second: an orchestrator core on the real log.
+ *
+ * A real orchestrator core with 10,000 simulated nodes, each of which sends a heartbeat every
+ * second. 20,000 instances are requested at once. The time ends when all of them have been sent to
+ * the nodes. It is measured with one replica and with three voters on this machine. The leader runs
+ * in the process of the benchmark. The two followers have their own processes, disks, TLS links and
+ * cores that apply the entries. "The same entries, committed by the log alone" works without the
+ * cores, to show the limit of disk and links.
+ *
+ * The longest step of the core is the longest time that other inputs, such as heartbeats, had to
+ * wait. A step that exceeds the current election timeout can change the leader (ADR 0088). Such a
+ * run is repeated and counted.
+ *
+ * The core limits placements, not the log: deciding and applying share one thread.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

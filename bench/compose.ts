@@ -2,6 +2,11 @@
  * The time to start a Compose project of seven services, with `tendril apply --wait` and with
  * `docker compose up --wait`. Both commands use the same private engine in alternating runs, and a
  * time covers the whole command.
+ *
+ * The benchmark also counts the containers that an update of one service restarts.
+ *
+ * Tendril's time includes a fixed wait of two seconds after the last container has started, so that
+ * `--wait` notices a program that crashes immediately. Docker Compose has no such wait.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';

@@ -1,6 +1,24 @@
 /**
  * Many users and many instances of a self-organising service, simulated: the traffic that they
  * cause, a crowd that crosses a city, and lost machines.
+ *
+ * A simulated city, in virtual time, with the real cores and drivers. Each site has 30 machines,
+ * and each machine has room for one instance. Users ask the directory of an orchestrator, keep the
+ * answer for 5 s as DNS does, and send a request each second. They keep the old address until a
+ * name server answers, and ask the next one if one is down. Their round trip follows from the
+ * distance. Connections are not simulated, so these figures leave out the handover.
+ *
+ * The figures:
+ *  - a crowd crosses a city: 1,000 users cross 30 km with 120 machines in an hour. Round trips are
+ *    2 ms and 0.5 ms for each kilometre, and the limit is 5 ms. So only machines within 6 km meet
+ *    it.
+ *  - a machine loses power: eight instances and 300 users. Each node with users, each orchestrator
+ *    of a site and the root lose their power, one after the other.
+ *  - traffic for each node: messages between a node and its site, and the node's share of those
+ *    between the site and the root. The first part is measured in a simulated site. For the second,
+ *    a real orchestrator core is the root, and the sites exist only as messages. Each machine gets
+ *    another load about every half hour. A service has at most 1,000 instances, so 10,000 are ten
+ *    services.
  */
 import { type Bench, type BenchContext, type Figure, figure, type Goal } from './bench.ts';
 import { crossCity } from './crowd/crossing.ts';

@@ -1,6 +1,16 @@
 /**
- * edgeIO's experiment (section 4.7, figures 4.2 and 4.3): the available memory and cores of a
- * cluster, as its root knows them, while nodes come and go and two services run.
+ * edgeIO's experiment (section 4.7, figures 4.2 and 4.3), in which nodes come and go and two
+ * services run.
+ *
+ * A cluster below a root goes through the seven moments of the thesis: a notebook and an Esprimo
+ * join, the notebook leaves, an Optiplex joins, the notebook returns and an object detection
+ * starts, a Jetson joins, and a stress program runs on it. Two plots show the available memory and
+ * cores, as the root knows them.
+ *
+ * The nodes are real processes on this machine, which offer about the capacity of those devices
+ * with `--cpu` and `--memory`. Two programs that fill memory and keep cores busy stand for the
+ * containers. All nodes would measure the same machine, so the solid line subtracts the measured
+ * use of the instances instead. The dashed line subtracts their reservations, as placement does.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { accept } from '../src/cli/api/accept.ts';

@@ -1,6 +1,18 @@
 /**
  * The time from the start of `tendril exec -it` to the first prompt, through a root and a cluster
  * (ADR 0033). OpenSSH crosses the same links in the same run.
+ *
+ * A desk, a root, a cluster and a node are in network namespaces of their own. Each of the three
+ * links between them has a round trip of 20 ms. The time runs from the start of `tendril exec web
+ * -it -- sh` to the prompt, so it includes the start of Node.js. It is given in round trips between
+ * the desk and the node, which take 60 ms.
+ *
+ * The figures:
+ *  - caused by the links: the same time, minus that of a run without delays.
+ *  - first exec: the root and the cluster have to open their tunnels, and the node has to load the
+ *    code.
+ *  - ssh with two jump hosts: `ssh -J`, with a server on each host, over the same three links.
+ *  - ssh as in a VPN: one connection from the desk to the node, with a round trip of 60 ms.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,8 +1,20 @@
 /**
- * The time without a leader: three voters in separate processes, links with a round trip of one
- * millisecond, and a client that repeats its request. The leader is killed, which closes its
- * connections, or it is stopped, which leaves them open, as if its machine had lost power. At the
- * same time the same test runs with etcd and its default timeouts.
+ * The time without a leader, beside etcd.
+ *
+ * Three voters, each a process with its own disk. A proxy delays all data between them by half a
+ * millisecond in each direction; the table shows the resulting round trip. The leader is killed
+ * with SIGKILL 100 times, and stopped with SIGSTOP 40 times. A client asks one member after the
+ * other every 5 ms. The time ends when its value is committed.
+ *
+ * The figures:
+ *  - leader killed: the process has died: its connections end, and the others do not wait for a
+ *    timeout.
+ *  - leader stopped: the machine has lost power: its connections stay open, but it sends nothing.
+ *  - etcd: three members of Debian's package with default times (heartbeat 100 ms, election 1,000
+ *    ms), with the same proxy and client, at the same time.
+ *
+ * The client uses etcd's `Put` over gRPC. The replicas of this benchmark answer it from Tendril's
+ * log and a map.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Bench, type BenchContext, type Figure, figure, median, p99 } from './bench.ts';

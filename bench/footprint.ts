@@ -1,6 +1,28 @@
 /**
- * Memory, CPU time and disk writes of idle processes on loopback. The measurement begins one minute
- * after their start.
+ * Memory, CPU time and disk writes of idle processes on loopback.
+ *
+ * Three workers of one root, and three nodes that are root, cluster and worker at once. All are
+ * idle. The measurement begins one minute after their start.
+ *
+ * The figures:
+ *  - resident memory: `VmRSS` at the end, 1 MB = 10⁶ bytes. It includes all pages of Node's own
+ *    program file, for every process.
+ *  - proportional memory (PSS): `smaps_rollup`: shared pages are divided among the processes.
+ *  - CPU: user and system time, as a share of one core.
+ *  - written to disk: `write_bytes` of `/proc/PID/io`, for all processes together.
+ *  - empty Node.js process: `node -e 'setInterval(() => {}, 1e9)'` at the same time, as the lower
+ *    bound.
+ *
+ * The workers have joined since their start. This is the larger case, because a restarted worker
+ * does not load the code for joining. One client keeps a connection to the measured root.
+ *
+ * The second part repeats the experiment of RODS: 1, 5, 10, 20 and 30 workers join an orchestrator
+ * one after the other, and each step is measured for a tenth of the time. With `--replicas 3`, the
+ * orchestrator has three replicas that are also workers, first with a standing leader and then with
+ * leadership on demand. The result should not depend on the number of workers, and nothing should
+ * be written.
+ *
+ * `--minutes 2` measures for 2 minutes instead of 10.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';

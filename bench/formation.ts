@@ -1,6 +1,16 @@
 /**
- * Twelve free nodes become four clusters of three (constellations, section 5.3.1), on loopback.
- * Beside it: as many `tendril up` that start for the first time, and what an idle member costs.
+ * How long it takes to form micro clouds, and what an idle member costs.
+ *
+ * Twelve free nodes become four clusters of three (micro clouds), as in the experiment of
+ * constellations (c12s, section 5.3.1). All processes are on one machine.
+ *
+ * The figures:
+ *  - four clusters of three: `tendril apply --wait`, from the start of the command to its end, five
+ *    times.
+ *  - the same, beside 12 new `tendril up`: the time divided by that of twelve new nodes that start
+ *    at the same time.
+ *  - idle member: a worker of a formed cluster, which also gossips, for a minute. Beside it is an
+ *    ordinary worker.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,20 @@
 /**
  * SWIM with Lifeguard (ADR 0026): how soon the members of a new cluster know each other, how often
  * healthy members are declared dead, and how soon a cluster knows that a member is cut off.
+ *
+ * The first part needs root, for eight network namespaces with round trips of a millisecond. Each
+ * has a process that only gossips, and an agent of Serf if Debian's package `serf` is installed.
+ *
+ * The figures:
+ *  - member cut off until all others know: all packets of one member after the other are dropped,
+ *    32 times, at random moments. The time ends when the last of the seven others takes it for
+ *    dead.
+ *  - Serf: `serf agent -profile=lan` in the same namespaces, for the same cuts.
+ *  - processor time of an idle member: of processes that do nothing else, for a minute.
+ *  - until each knows all: simulated: all members start at once, and 2 % of the datagrams are lost.
+ *  - healthy members declared dead: simulated, as in the Lifeguard paper: one member in ten can
+ *    neither send nor receive for 1 to 10 s, works for 1 to 10 s, and so on, while its timers go
+ *    on. Each time that a member declares one of the others dead counts.
  */
 import { FIRST_PROBE_INTERVAL_MS } from '../src/core/swim/timing.ts';
 import { countFalseDeaths, timeFormation } from '../src/sim/gossip/healthy-runs.ts';

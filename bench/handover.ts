@@ -1,6 +1,24 @@
 /**
  * How soon real clients follow a move from one site to another (ADR 0074), and how soon an urgent
  * instance displaces another one (ADR 0075).
+ *
+ * A root and two sites with one node each, in network namespaces, so it needs root. A client keeps
+ * its connection to an instance at the first site, and sends two requests a second. Its link is
+ * then delayed by 60 ms in each direction, and the root adds an instance at the second site. The
+ * clock runs from the root's decision to move the user until the client has its first response from
+ * there, which includes up to 0.5 s until its next request.
+ *
+ * There are 10 runs with the library in a Node client and a Node server, and 3 with an unchanged
+ * Chromium and Python's `http.server` with `handover: close`.
+ *
+ * Chromium caches an address for 60 s. It has loaded the page only seconds before the move, so this
+ * is close to its worst case.
+ *
+ * The last part measures preemption. It has a root and a site with one node, as real processes. A
+ * process reserves the whole node, and a service with a higher priority is applied at the root. The
+ * clock runs from that request until the root shows the urgent instance as running. The victim
+ * exits as soon as it gets its signal, so a real program adds the time that it needs to stop. For
+ * comparison, the same is measured while the node is free.
  */
 import { HandoverRig } from '../test/rig/handover.ts';
 import { type Bench, type BenchContext, type Figure, figure } from './bench.ts';

@@ -1,6 +1,18 @@
 /**
  * The bytes that an image and its updates put on a site's uplink (ADR 0105), beside the bytes of
  * `docker pull` from the same registry.
+ *
+ * A root fetches images from `docker-registry` for a site with six nodes. A proxy counts all bytes
+ * on the site's uplink during `tendril apply --wait`, in both directions and including TLS,
+ * requests and reports. Another proxy counts the bytes of one `docker pull` of the same image, by
+ * an engine that has the previous version. Each figure is the first count as a percentage of the
+ * second. The patch for one line is tiny, so that figure consists mostly of other traffic, which
+ * varies from run to run.
+ *
+ * One layer holds 25 MB of Node packages, in which one line changes. The other holds libc, OpenSSL
+ * and Python in the two latest versions that apt offers, so its figure changes as Debian publishes
+ * updates. In both, every file gets a new modification time. The benchmark needs root, Debian 12,
+ * Docker, `docker-registry` and `skopeo`.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

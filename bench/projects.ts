@@ -1,6 +1,22 @@
 /**
  * What a per-site Compose project costs a root with 1,000 declared Sites, and how the cost of an
  * update grows at a site with the number of containers. All figures are CPU time.
+ *
+ * A root with 1,000 declared Sites, each with its own values, applies a per-site Compose project of
+ * seven services with a pushed image. In the uniform project, every service has a variable that
+ * differs by site. In the varied one, the sites also differ in a command, a host name, a port and a
+ * mounted file. Each figure is the CPU time of the root and its converter for one whole command,
+ * and a block is the CPU time of one turn of the root's event loop. No site is connected, so the
+ * figures do not include a rollout.
+ *
+ * An unchanged `apply` reuses results from the leader's memory. After a restart, or once the values
+ * of the first Site have changed, it costs as much as a changed release.
+ *
+ * A one-box site then updates all containers of a project with 20 services, and of one with 200.
+ * Each has a volume and a health check. The time includes the site's helper processes, and the
+ * health checks and snapshots that fall into the update, so a longer update also pays for more
+ * checks of each container. That contributes to the ratio, which misses its goal. The benchmark
+ * needs root and `runc`.
  */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
 import { readFile, writeFile } from 'node:fs/promises';

@@ -1,6 +1,13 @@
 /**
  * Connections between services (ADR 0031), beside other programs that pass on the same streams
  * between the same two ends in the same run.
+ *
+ * All programs are real processes. Each comparison runs in turn with Tendril,
+ * between the same two programs: a plain connection on one node, two HAProxy processes with TLS
+ * between two nodes, and two forwards of OpenSSH through an orchestrator. For a route, 32 clients
+ * send HTTPS requests over HTTP/1.1 to a one-box site, and to Caddy in front of the same program.
+ * All processes share the machine's cores, so the ratios mostly compare CPU time. It needs root,
+ * `haproxy`, `caddy` and `openssh-server`.
  */
 import { signalProcess } from '../src/adapters/shared/linux/proc.ts';
 import { must } from '../src/core/base/assert.ts';

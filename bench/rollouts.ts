@@ -1,4 +1,20 @@
-/** Waves, windows, locks and plans in simulation, and a release from Git with real processes. */
+/**
+ * Waves, windows, locks and plans in simulation, and a release from Git with real processes.
+ *
+ *  - Webhook. A real root fetches 15 commits from `git http-backend` over HTTPS on loopback. Each
+ *    changes a variable of one process, so no image is resolved. The time runs from the webhook
+ *    until the site lists the new instance on its node.
+ *  - Plan. 1,000 simulated sites rehearse an update in two waves, and every fiftieth is too small.
+ *    They share one thread with the root, and there is no network. Real sites compute in parallel,
+ *    so the root's CPU time is also shown. No heartbeats are sent meanwhile: their delay is the
+ *    most CPU time in one turn of the event loop, and a heartbeat counts as late after one second.
+ *  - Bad version. A version that crashes everywhere is released to 1,000 simulated sites, with 1 %
+ *    in the first wave.
+ *  - Agreement. Each of 200 seeds plans a random change or failure in a small fleet, carries it
+ *    out, and compares the starts and stops at each site and the outcome of the rollout.
+ *  - Activations. These are 1,000 seeds of `npm run sim -- shop-rollouts`, in which links and power
+ *    fail. A switch that begins in a window has 30 s to start its programs.
+ */
 import { assert } from '../src/core/base/assert.ts';
 import { HEARTBEAT_MS } from '../src/core/model/messages/heartbeat.ts';
 import { readApplication } from '../src/services/applications/cli/application-client.ts';

@@ -1,6 +1,31 @@
 /**
- * A tree of up to 100,000 nodes on virtual time, with the real core of each orchestrator. The root
- * has 30 regions at each size, so its figures show what it pays for the nodes below them.
+ * A tree of up to 100,000 nodes. The root has 30 regions at each size, so its figures show what it
+ * pays for the nodes below them.
+ *
+ * One root with 30 regions, and below them 100 to 100,000 nodes in clusters of at most 100. Each
+ * orchestrator is the real core, on virtual time, in one process. Each message is encoded and
+ * checked as on a real link. The nodes exist only as messages: no two have the same free resources,
+ * each reports another load once a minute, and an instance starts in 0.5 s. The clocks of
+ * neighbours differ by up to two days.
+ *
+ * Each scenario ends when:
+ *  - join: all members have joined within one second, and the root knows all nodes.
+ *  - service on every node: the root shows the service as ready in all regions. Also checked: each
+ *    node runs it.
+ *  - update: the root has completed the version, with `maxParallel: 50` and `provenAfter: 1s`. Also
+ *    checked: each node has started exactly one new instance.
+ *  - idle: 3 s have passed. Also checked: no log has grown.
+ *  - region lost and back: the root has counted a silent region as lost, and it is ready again.
+ *    Also checked: no node has started an instance.
+ *  - root replaced: a new core has read the log, and knows all nodes and instances. Also checked:
+ *    no node has started an instance.
+ *
+ * The figures of a level are the mean for one orchestrator. Messages and traffic are those on the
+ * links to its children, in both directions, without MQTT and TLS. CPU and memory are those of the
+ * core and of JSON: a real process also pays for connections, its log and Node, which
+ * `site-sessions` measures. The exponent of growth is the slope of a figure over the size, both on
+ * a logarithmic scale: 0 is constant, and 1 is proportional. `--nodes 10000` leaves out the largest
+ * size.
  */
 import { must } from '../src/core/base/assert.ts';
 import { type Bench, type BenchContext, type Figure, figure, type Goal } from './bench.ts';

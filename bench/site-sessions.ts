@@ -1,4 +1,22 @@
-/** What 1,000 sites cost a real root: they join, get two versions, idle, and lose the root. */
+/**
+ * What 1,000 sites cost a real root: they join, get two versions, idle, and lose the root.
+ *
+ * A real root with 1,000 one-box sites, which share four processes. Each site is a real
+ * orchestrator core with its own certificate and the real uplink over MQTT and TLS. Its log is in
+ * memory, and its node is simulated as in scale, so no program starts. `--quick` runs 20 sites.
+ *
+ * The figures:
+ *  - all sites join: each gets a token and joins, four at a time, until the root lists all as
+ *    online.
+ *  - a new service, an update: a `per-site` service with `maxParallel: 50` and `provenAfter: 1s`,
+ *    until the root lists every site as healthy with that version.
+ *  - idle root: as in footprint, for two minutes, after two minutes of rest.
+ *  - restart of the root: after SIGKILL, from the start of the process until every site has a new
+ *    session and is listed as healthy.
+ *
+ * The sites share the machine with the root, so each step also reports the root's CPU time. That
+ * includes listing all sites once a second, which is also the resolution of the times.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { siteKind } from '../src/services/sites/core/kind.ts';
 import type { SiteView } from '../src/services/sites/core/schema.ts';

@@ -1,7 +1,12 @@
 /**
- * A root with 1,000 one-box sites that run 20 services each. Every orchestrator is a real core on
- * virtual time, and `get sites` is the real program, which queries the root's core over TLS.
- * site-downtime.ts adds the downtime of updates at one real site.
+ * What 1,000 sites cost the core of a root. site-downtime.ts adds the downtime of updates at one
+ * real site.
+ *
+ * A root with 1,000 one-box sites, each running 20 `per-site` services. The root and the sites are
+ * real cores on virtual time, as in `scale`. The heap is what the garbage collector frees when the
+ * root's core is dropped. `get sites` is the real program, timed from the start of its process to
+ * its exit, against the real API over TLS. The cores of the sites are gone by then, so no request
+ * can reach them.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

@@ -1,4 +1,12 @@
-/** Upgrades: how often the package crosses the slow link of each site (ADR 0035). */
+/**
+ * Upgrades: how often the package crosses the slow link of each site (ADR 0035).
+ *
+ * A root has 20 sites, each with an orchestrator and three workers, and each worker runs an
+ * instance. All are real processes on this machine. A proxy limits the link of each site to 10
+ * Mbit/s, and counts its bytes in both directions. `tendril upgrade --max-parallel 2` brings a new
+ * version to all of them. The bytes include TLS, the orders and the heartbeats, so a value below 2
+ * means that the package has crossed once. `--sites 3` makes the deployment smaller.
+ */
 import { statSync } from 'node:fs';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { buildPackage, changePackage } from '../test/rig/packages.ts';

@@ -1,4 +1,14 @@
-/** The traffic of idle sites and nodes with five services, each behind a NAT of its own. */
+/**
+ * The traffic of idle sites and nodes with five services, each behind a NAT of its own.
+ *
+ * Three one-box sites and three nodes run five idle services, each in a network namespace behind
+ * its own Linux NAT. After 16 minutes, in which the metered ones find their keepalive interval,
+ * nftables counts each box's IPv4 bytes in both directions for 30 minutes, which the benchmark
+ * scales to 30 days. The sites' NATs drop a forgotten connection for good, and the nodes' NATs
+ * restore it when a packet comes from inside. Finally, the links get a round trip of 600 ms, and
+ * the root starts a new service on each metered box. That figure includes the start of the program
+ * and the report's way back.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { Network } from '../test/rig/network.ts';

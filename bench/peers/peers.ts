@@ -1,6 +1,23 @@
 /**
- * The same work on Tendril, Docker Swarm, Nomad and Kubernetes. Each system has two machines. A
- * time begins with the request or the failure, and ends when the kernel shows the program running.
+ * The same work on Tendril, Docker Swarm, Nomad and Kubernetes. docs/explanations/benchmarks.md
+ * says what differs between them.
+ *
+ * Each system has two machines, which are network namespaces: a manager that also runs work, and a
+ * worker. Tendril runs containers both with its built-in backend and on Docker. With Docker, each
+ * machine has its own engine. All machines have the image already, and a shell loop around `runc`
+ * gives the lower bound. The program is `sleep`. A time ends when `/proc` shows this program, so no
+ * system's own report counts.
+ *
+ * The figures:
+ *  - idle memory: the resident memory of all processes of a machine, with the container engine,
+ *    before the first service. A program file that several of them share counts once.
+ *  - memory with one instance: the same sum, 20 s after the start of an instance.
+ *  - start one: from the request to the API; the median of five, in turns with the other systems.
+ *  - replace a killed process: SIGKILL to an instance that has run for 20 s; once.
+ *  - replace a node without power: the link of the worker is cut and all its processes are killed,
+ *    until its instance runs on the manager; once.
+ *  - start 300: one service, on the manager, which is the machine that is left; once. The systems
+ *    take turns, and each is switched off after its turn.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,6 +1,13 @@
 /**
  * The longest step of an orchestrator's core for each kind of input. Heartbeats and requests wait
  * for a step. scenario.ts says what happens.
+ *
+ * A real orchestrator core on virtual time, with 100, 1,000 and 10,000 simulated nodes. They join,
+ * and 20 services start two instances for each node. The nodes report instances, heartbeats and
+ * readings for a minute. Then a snapshot is taken, one node in a hundred is lost, and the services
+ * are deleted. The benchmark times each step of the core, and reports the longest one for each kind
+ * of input. Pauses of the garbage collector count in the first figure. ADR 0045 names the steps
+ * that this does not cover.
  */
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
 import { type Bench, type Figure, figure, median, timeOf } from '../bench.ts';

@@ -1,4 +1,24 @@
-/** Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0090). */
+/**
+ * Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0090).
+ *
+ * A one-box site runs Debian's Postgres with a table of 1 GB, behind a link that the kernel limits
+ * to 100 Mbit/s. `--megabytes 100` makes the table smaller. The benchmark takes a snapshot, adds 10
+ * MB of rows and takes another. It then deletes the site's local snapshots, restores from the root
+ * with `--discard-current`, and counts the rows. restic does the same with its default settings,
+ * against `rclone serve restic` beside the root, so install `rclone` first. Unlike Tendril, it
+ * neither freezes nor restarts the database.
+ *
+ * The extra memory is the peak resident memory of `tendril` and its tools, minus the idle value.
+ * Tendril runs restic at a low priority, so the times mean little on a busy machine.
+ *
+ * An idle site with the default backup passes a night in which its data has not changed, by a step
+ * of the clocks. The bytes on its link in the 45 s after the step are compared with those of the 45
+ * s before it.
+ *
+ * Finally, `tendril migrate` moves the database to a second node over 1 Gbit/s, and two passes of
+ * rsync move it back. A client inserts up to ten rows a second. The downtime is the longest gap
+ * between two commits, minus the gap that a stop and a start with `pg_ctl` cause.
+ */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readOrNull } from '../../src/adapters/shared/linux/proc.ts';

@@ -41,9 +41,7 @@ test('the shop answers at its site, with the settings of the site', async () => 
 });
 
 test('a service finds the copies of another one through the API and calls one', async () => {
-  const page = await readFile(join(CHECKOUT, 'docs/reference/services.md'), 'utf8');
-  const [, text = ''] = /```yaml\n([^`]*name: caller [\s\S]*?)\n```/.exec(page) ?? [];
-  const manifest = parse(text);
+  const manifest = parse(await readFile(join(CHECKOUT, 'examples/caller.yaml'), 'utf8'));
   const { server, caPem } = await site.target('root');
   const { token } = await site.api('root').createToken({ role: 'viewer' });
   manifest.spec.env = { EDGE_API: server, EDGE_TOKEN: token, EDGE_CA: caPem };
