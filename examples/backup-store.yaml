@@ -1,4 +1,4 @@
-# Keeps the copies of all sites' snapshots in an S3 bucket (docs/how-to/backup-stores.md).
+# Keeps the copies of all sites' snapshots in an S3 bucket (docs/how-to/backups.md).
 apiVersion: tendril/v1
 kind: BackupStore
 metadata:

@@ -1,5 +1,5 @@
 # How long finished operations, orphaned clusters, unused images and metrics are kept, see
-# docs/how-to/cleanup.md.
+# docs/how-to/operations.md.
 apiVersion: tendril/v1
 kind: CleanupPolicy
 metadata: { name: default }

@@ -1,5 +1,5 @@
 # Sends traces, events and the output of instances from all sites to an OpenTelemetry collector, see
-# docs/how-to/telemetry.md.
+# docs/how-to/alerts.md.
 apiVersion: tendril/v1
 kind: Exporter
 metadata: { name: default }

@@ -10,7 +10,7 @@ metadata:
   name: vault
   labels: { example: secret }
 spec:
-  data:                           # for real secrets, use dataFiles: see docs/how-to/secrets.md
+  data:                           # for real secrets, use dataFiles: see docs/how-to/settings.md
     PASSWORD: change-me
     api.key: change-me-too
 ---

@@ -1,5 +1,5 @@
 # A default for all sites, and another value for the Sites with the label country=at.
-# Services use it as ${site.values.VAT}. See docs/how-to/site-values.md.
+# Services use it as ${site.values.VAT}. See docs/how-to/settings.md.
 apiVersion: tendril/v1
 kind: ValueSet
 metadata:

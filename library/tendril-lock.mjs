@@ -1,5 +1,5 @@
 // Holds Tendril's update lock while a Node program does work that must not be interrupted
-// (docs/how-to/update-locks.md). It has no dependencies. tendril-lock.d.mts has the interface.
+// (docs/how-to/updates.md). It has no dependencies. tendril-lock.d.mts has the interface.
 import { request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 

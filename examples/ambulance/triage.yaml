@@ -1,4 +1,4 @@
-# An urgent service for the hospital of city.yaml, whose node is full (docs/how-to/priority.md).
+# An urgent service for the hospital of city.yaml, whose node is full (docs/how-to/scheduling.md).
 apiVersion: tendril/v1
 kind: Service
 metadata: { name: triage, namespace: city }

@@ -112,7 +112,7 @@ async function removeChild(
   await client.removeChild(kind, child, acceptLoss);
   if (isStore)
     shell.stderr.write(
-      `warning: backups stored while ${child} was the leader are only on its disk\n  hint: Keep its folder backup-store: docs/how-to/backup-stores.md\n`,
+      `warning: backups stored while ${child} was the leader are only on its disk\n  hint: Keep its folder backup-store: docs/how-to/backups.md\n`,
     );
 }
 

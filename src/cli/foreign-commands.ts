@@ -47,7 +47,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   set: 'change the file of the service, then tendril apply -f FILE',
   label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
   validate: PREVIEW,
-  'secret create': 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
+  'secret create': 'tendril apply -f FILE, with kind: Secret (docs/how-to/settings.md)',
   // Changing
   kill: 'tendril stop NAME, or tendril delete service NAME',
   rm: 'tendril delete service NAME',

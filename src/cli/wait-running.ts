@@ -535,7 +535,7 @@ function timedOut(
   );
   if (failed === undefined) return new CodedError('timed_out', what, details);
   const hint = instancesOf(failed, instances).some(({ exitCode }) => exitCode === 0)
-    ? 'The program exits and is restarted. To run it only once, set restart.policy: never (docs/how-to/start-order.md), or use kind: Task.'
+    ? 'The program exits and is restarted. To run it only once, set restart.policy: never (docs/how-to/applications.md), or use kind: Task.'
     : `See its output: ${program} logs ${failed}`;
   return new HintedError('timed_out', what, details, hint);
 }

@@ -1,4 +1,4 @@
-/** The devices of the machine, and who may open their files (docs/how-to/devices.md). */
+/** The devices of the machine, and who may open their files (docs/how-to/host-access.md). */
 
 export interface Device {
   readonly kind: string;

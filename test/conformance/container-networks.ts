@@ -1,5 +1,5 @@
 /**
- * What docs/how-to/container-networks.md promises. The engine has to manage its own firewall, so
+ * What docs/how-to/containers.md promises. The engine has to manage its own firewall, so
  * call this only within `inOwnNetwork`.
  */
 import { execFileSync } from 'node:child_process';

@@ -1,5 +1,5 @@
 /**
- * Links through a broker of the operator's own (docs/how-to/external-broker.md), and a watcher on
+ * Links through a broker of the operator's own (docs/how-to/replicas.md), and a watcher on
  * the embedded one (docs/reference/uplink.md).
  */
 import { readFile } from 'node:fs/promises';

@@ -73,7 +73,7 @@ export class Certificates {
   }
 
   /**
-   * Key and certificate for a broker on this machine, made as docs/how-to/external-broker.md says.
+   * Key and certificate for a broker on this machine, made as docs/how-to/replicas.md says.
    */
   broker(): { readonly certificatePem: string; readonly keyPem: string } {
     const directory = mkdtempSync(join(tmpdir(), 'tendril-broker-'));

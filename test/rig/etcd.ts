@@ -136,7 +136,7 @@ export class Etcd {
     }
   }
 
-  /** As docs/how-to/etcd.md says to do when it is full. */
+  /** As docs/how-to/replicas.md says to do when it is full. */
   async freeUpSpace(): Promise<void> {
     const [{ Status }] = JSON.parse(
       await this.control(['endpoint', 'status', '--write-out', 'json']),

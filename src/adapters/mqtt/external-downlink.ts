@@ -1,6 +1,6 @@
 /**
  * The parent's side of the uplink with an external broker, which the operator runs
- * (docs/how-to/external-broker.md). The orchestrator is a client of that broker, and no other
+ * (docs/how-to/replicas.md). The orchestrator is a client of that broker, and no other
  * orchestrator uses it. The broker's access rules decide which child may publish what
  * (uplink/authenticated-sender).
  *

@@ -339,7 +339,7 @@ const table = {
   etcd_refused: {
     status: 503,
     message: 'etcd denied access to this orchestrator',
-    hint: "Check --log-user and --log-password-file, and that the user's role can read and write the log's keys. See docs/how-to/etcd.md.",
+    hint: "Check --log-user and --log-password-file, and that the user's role can read and write the log's keys. See docs/how-to/replicas.md.",
   },
   etcd_untrusted: {
     status: 503,
@@ -354,7 +354,7 @@ const table = {
   etcd_damaged: {
     status: 503,
     message: 'etcd has lost entries that it acknowledged',
-    hint: 'etcd was wiped, replaced or restored from an old backup. See docs/how-to/etcd.md.',
+    hint: 'etcd was wiped, replaced or restored from an old backup. See docs/how-to/replicas.md.',
   },
   disk_full: {
     status: 507,

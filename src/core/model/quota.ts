@@ -1,4 +1,4 @@
-/** The resource quota and the request rate limit of a namespace (docs/how-to/quotas.md). */
+/** The resource quota and the request rate limit of a namespace (docs/how-to/namespaces.md). */
 import * as z from 'zod/mini';
 import {
   BYTES_PATTERN,

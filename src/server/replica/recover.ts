@@ -52,7 +52,7 @@ export async function recover(
     if (profile.log)
       throw new CodedError(
         'conflict',
-        `the log of ${profile.name} is in etcd: recover etcd instead (docs/how-to/etcd.md)`,
+        `the log of ${profile.name} is in etcd: recover etcd instead (docs/how-to/replicas.md)`,
       );
     if ((await readCaKey(store, await readReplicaKey(store))) === null)
       throw new CodedError(

@@ -15,6 +15,6 @@ export const diagnoseContainers: Shell['containers'] = async (env, directory) =>
   const { available, detail } = detectOci();
   if (available) return { finding: `builtin: ${detail}` };
   const advice =
-    'To run containers, install what is missing of crun or runc, nftables and dnsmasq-base, and restart tendril as root; see docs/how-to/container-backends.md.';
+    'To run containers, install what is missing of crun or runc, nftables and dnsmasq-base, and restart tendril as root; see docs/how-to/containers.md.';
   return { finding: detail, advice };
 };

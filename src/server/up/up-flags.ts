@@ -90,7 +90,7 @@ export function addFlags(command: Command): void {
     command.optionsGroup('Several replicas of an orchestrator (docs/how-to/replicas.md):'),
   );
   addUserFlags(command.optionsGroup('Routing users to services:'));
-  addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/how-to/login.md):'));
+  addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/how-to/access.md):'));
   addLogFlags(command.optionsGroup('The log in etcd:'));
   addOutputFlags(command.optionsGroup('Options:'));
 }
@@ -166,7 +166,7 @@ function addLogFlags(command: Command): void {
   command
     .option(
       '--log <URL>',
-      'keep the log in etcd: etcd://HOST:PORT[,HOST:PORT]/NAME, or etcds:// (see docs/how-to/etcd.md)',
+      'keep the log in etcd: etcd://HOST:PORT[,HOST:PORT]/NAME, or etcds:// (see docs/how-to/replicas.md)',
     )
     .option('--log-ca <FILE>', 'with etcds://: CA certificate of etcd (default: the system CAs)')
     .option('--log-cert <FILE>', 'with etcds://: client certificate')
@@ -212,11 +212,11 @@ function addMachineFlags(command: Command): void {
     .option('--memory <SIZE>', 'memory for services, for example 4Gi (default: all)')
     .option(
       '--device <NAME=PATH...>',
-      'devices for services, besides the detected ones (see docs/how-to/devices.md)',
+      'devices for services, besides the detected ones (see docs/how-to/host-access.md)',
     )
     .option(
       '--containers <BACKEND>',
-      'engine, or builtin: without Docker or Podman (default: chosen once; see docs/how-to/container-backends.md)',
+      'engine, or builtin: without Docker or Podman (default: chosen once; see docs/how-to/containers.md)',
     )
     .option(
       '--isolation <MODE>',

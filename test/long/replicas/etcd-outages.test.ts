@@ -198,7 +198,7 @@ describe('a log whose etcd has lost something', () => {
     await log.close();
     const again = await refusal(at.replica());
     expect(again.code).toBe('etcd_damaged');
-    expect(again.hint).toContain('docs/how-to/etcd.md');
+    expect(again.hint).toContain('docs/how-to/replicas.md');
   });
 
   it('ends when etcd comes back from an old backup', async () => {

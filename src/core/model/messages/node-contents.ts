@@ -1,5 +1,5 @@
 /**
- * Configs and secrets that nodes get as files (docs/how-to/configs.md). The parent sends them to
+ * Configs and secrets that nodes get as files (docs/how-to/settings.md). The parent sends them to
  * its children, and each child reports which nodes have them.
  */
 import * as z from 'zod/mini';

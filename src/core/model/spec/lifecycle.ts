@@ -1,4 +1,4 @@
-/** When a service's program starts, and whether it starts again (docs/how-to/start-order.md). */
+/** When a service's program starts, and whether it starts again (docs/how-to/applications.md). */
 
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';

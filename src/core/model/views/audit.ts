@@ -1,4 +1,4 @@
-/** The audit trail: who changed what, when, and from where (docs/how-to/audit.md). */
+/** The audit trail: who changed what, when, and from where (docs/how-to/access.md). */
 import * as z from 'zod/mini';
 import type { TraceContext } from '../trace.ts';
 

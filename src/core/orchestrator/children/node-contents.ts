@@ -1,5 +1,5 @@
 /**
- * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets the ones
+ * Configs and secrets that nodes get as files (docs/how-to/settings.md). Each child gets the ones
  * that match its confirmed labels: a node for itself, a cluster for its nodes. A child lists what
  * it has in its hello, so after reconnecting it gets only what has changed.
  *

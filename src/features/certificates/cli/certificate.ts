@@ -8,7 +8,7 @@ export function register(program: Command, shell: Shell): void {
   const renew = program
     .command('certificate')
     .description(
-      'Operates the certificates of hosts with tls: auto. To list them, run tendril get certificates (docs/how-to/certificates.md).',
+      'Operates the certificates of hosts with tls: auto. To list them, run tendril get certificates (docs/how-to/https.md).',
     )
     .command('renew')
     .summary('order a certificate with a new key now')

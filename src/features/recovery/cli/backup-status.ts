@@ -10,7 +10,7 @@ export async function readBackupStatus(transport: ApiTransport): Promise<Orchest
 
 /** What would be lost with the orchestrator's machine. */
 export function listRisks({ name, protection }: OrchestratorBackupStatus): string[] {
-  const store = `The backup store is a single copy on the disk of ${name}. Use S3: docs/how-to/backup-stores.md`;
+  const store = `The backup store is a single copy on the disk of ${name}. Use S3: docs/how-to/backups.md`;
   return [
     ...(protection.problem === null ? [] : [`${name} is unprotected: ${protection.problem}`]),
     ...(protection.isStoreOnOwnDisk ? [store] : []),

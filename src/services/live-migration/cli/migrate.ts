@@ -30,7 +30,7 @@ export function register(program: Command, shell: Shell): void {
         'The old one keeps running if the new one cannot be placed within 2 minutes, or if the new ' +
         'one is not ready within update.deadline.\n\n' +
         'An instance with data moves with its application and its volumes, and is stopped briefly. ' +
-        'The command waits for such a move (docs/how-to/move-volumes.md).\n\n' +
+        'The command waits for such a move (docs/how-to/volumes.md).\n\n' +
         'To cancel a migration, migrate the instance to the node where it runs now.',
     )
     .argument('<instance>', 'name of the instance, for example web-3')

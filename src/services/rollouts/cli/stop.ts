@@ -17,7 +17,7 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Stops a service or an application until `tendril start`, and waits for its programs to exit. ' +
         'The instances keep their nodes, volumes and logs. With --site, only that site stops. ' +
-        'An offline site stops when it returns (docs/how-to/stop-and-start.md).',
+        'An offline site stops when it returns (docs/how-to/applications.md).',
     )
     .option('-y, --yes', 'do not ask before stopping every site')
     .addOption(timeoutOption('stop waiting after this time'));
