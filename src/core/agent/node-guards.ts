@@ -4,7 +4,8 @@
  *  - guards/earlier-use-continues: A service that has relied on a guard of this node may run,
  *    restart and be updated here after the guard is lost, and the node reports a warning meanwhile.
  *    While the guard is lacking, no service gains that right. A program that comes to need it as it
- *    runs, because a developer has applied an administrator's container unchanged, may only restart.
+ *    runs, because a developer has applied an administrator's container unchanged, may restart but
+ *    not change.
  */
 
 import { isEqual } from '../base/equal.ts';

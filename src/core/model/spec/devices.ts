@@ -1,5 +1,6 @@
 /**
- * Devices as resources: how specs ask for them, and how nodes report them (docs/how-to/host-access.md).
+ * Devices as resources: how specs ask for them, and how nodes report them
+ * (docs/how-to/host-access.md).
  */
 import * as z from 'zod/mini';
 import { boundedString } from '../../base/length-checks.ts';
