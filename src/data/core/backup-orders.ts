@@ -157,7 +157,7 @@ export function backupOrdersFor(
   return isEqual(own, {}) ? undefined : orders;
 }
 
-function findTimeZone(state: OrchestratorState, site: string): string | undefined {
+export function findTimeZone(state: OrchestratorState, site: string): string | undefined {
   if (site === '') return undefined;
   return declaredSite(state, site)?.spec.timeZone ?? findTimeZone(state, regionOfSite(site));
 }

@@ -6,12 +6,30 @@ import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import {
   type BackupSettings,
+  type CopyDestination,
   fullVolumeName,
   isHostFolders,
   NO_BACKUP,
 } from '../../core/model/spec/volume.ts';
 import { applicationOfUser, type DataUser, listDataMounts } from './application-data.ts';
 import { keyOfData, ownerInName } from './data-table.ts';
+
+const DEFAULT_KEEP = 7;
+const NIGHTLY = '0 3 * * *';
+
+export interface BackupSchedule {
+  readonly cron: string;
+  readonly timeZone: string;
+}
+
+/** The defaults, with the fields that an order sets. */
+export interface BackupPolicy extends BackupOrder {
+  readonly schedules: Readonly<Record<'snapshot' | 'verify', readonly BackupSchedule[]>>;
+  readonly keep: number;
+  readonly copyTo: CopyDestination[];
+  /** No schedule or destination was chosen, so limits apply (backups/default-is-harmless). */
+  readonly isDefault: boolean;
+}
 
 type NamedData = Pick<VolumeReport, 'folders' | 'name'>;
 
@@ -97,4 +115,39 @@ export function findExemption(
 /** Whether a person has said when to back up or where to, which lifts the default's limits. */
 export function isChosen({ copyTo, schedule }: BackupOrder): boolean {
   return schedule !== undefined || copyTo !== undefined;
+}
+
+/**
+ * The members of an application all have the same order. A standalone service with the name of the
+ * application has its own, and then each gets at least what it asks for.
+ */
+export function policyOf(orders: readonly BackupOrder[]): BackupPolicy {
+  const all = orders.length > 0 ? orders : [{}];
+  const distinct = <Item>(items: readonly Item[]) => [
+    ...new Map(items.map((item) => [JSON.stringify(item), item])).values(),
+  ];
+  const schedulesIn = (field: 'schedule' | 'verify', defaults: BackupOrder['schedule'] = []) =>
+    distinct(
+      all.flatMap(({ [field]: schedules = defaults, timeZone: zone = 'UTC' }) =>
+        schedules.map(({ cron, timeZone = zone }) => ({ cron, timeZone })),
+      ),
+    );
+  const maxAges = all.flatMap(({ restoreMaxAgeMs }) => restoreMaxAgeMs ?? []);
+  return {
+    schedules: {
+      snapshot: schedulesIn('schedule', [{ cron: NIGHTLY }]),
+      verify: schedulesIn('verify'),
+    },
+    keep: Math.max(...all.map(({ keep = DEFAULT_KEEP }) => keep)),
+    copyTo: distinct(all.flatMap(({ copyTo }) => copyTo ?? 'store')),
+    isDefault: !all.some(isChosen),
+    beforeUpdate: all.find(({ beforeUpdate }) => beforeUpdate)?.beforeUpdate,
+    hostFolders: all.find(({ hostFolders }) => hostFolders)?.hostFolders,
+    restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
+    none: distinct(all.flatMap(({ none = [] }) => none)),
+    cache: distinct(all.flatMap(({ cache = [] }) => cache)),
+    monthlyBudget: all.find(({ monthlyBudget }) => monthlyBudget)?.monthlyBudget,
+    ...(all.every(({ hostFolders }) => hostFolders === false) && { hostFolders: false }),
+    ...(all.every(({ beforeUpdate }) => beforeUpdate === false) && { beforeUpdate: false }),
+  };
 }

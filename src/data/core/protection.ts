@@ -13,12 +13,12 @@ import {
   listedVolumesOf,
   possibleVolumesOf,
 } from '../../core/model/spec/volume.ts';
-import type { DataProtection } from '../../core/model/views/views.ts';
+import type { BackupPolicyView, DataProtection } from '../../core/model/views/views.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from './application-data.ts';
-import { backupOrderAt } from './backup-orders.ts';
-import { findExemption, isChosen } from './backup-settings.ts';
+import { backupOrderAt, findTimeZone } from './backup-orders.ts';
+import { findExemption, isChosen, policyOf } from './backup-settings.ts';
 import { correctedBackupOf } from './backup-status.ts';
 import { type DataRecord, pathOfNode } from './data-table.ts';
 import { ownerOfService } from './volumes.ts';
@@ -81,6 +81,28 @@ export function worstProtectionOf(all: readonly DataProtection[]): DataProtectio
   const [worst] = all.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const { reason, state = 'pending' }: Partial<DataProtection> = worst ?? {};
   return { state, ...(reason && { reason }) };
+}
+
+/** The policy that `declared` gives the data, or undefined if no order asks for a backup. */
+export function policyViewOf(
+  state: OrchestratorState,
+  record: DataRecord,
+  declared: readonly BackupOrder[],
+): BackupPolicyView | undefined {
+  const orders = declared.filter((order) => !findExemption(order, record));
+  if (orders.length === 0) return undefined;
+  const siteZone = findTimeZone(state, regionOfSite(pathOfNode(record)));
+  const { copyTo, isDefault, keep, restoreMaxAgeMs, schedules } = policyOf(
+    orders.map((order) => ({ ...order, timeZone: order.timeZone ?? siteZone })),
+  );
+  const { snapshot, verify } = schedules;
+  return {
+    schedules: { snapshot: [...snapshot], verify: [...verify] },
+    keep,
+    copyTo,
+    isDefault,
+    ...(restoreMaxAgeMs !== undefined && { restoreMaxAgeMs }),
+  };
 }
 
 /** The services that mount each volume in any of their versions. */

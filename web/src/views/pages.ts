@@ -30,4 +30,6 @@ export { SitePage } from './sites/site-page.tsx';
 export { RunPage } from './tasks/run-page.tsx';
 export { TaskList, TaskPage } from './tasks/task-list.tsx';
 export { TraceList, TracePage } from './traces/traces.tsx';
-export { VolumeList, VolumePage } from './volumes/volumes.tsx';
+export { DataPage } from './volumes/data-page.tsx';
+export { ReplacePage } from './volumes/replace-page.tsx';
+export { VolumeList } from './volumes/volumes.tsx';

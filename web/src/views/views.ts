@@ -75,7 +75,7 @@ const BY_ADDRESS: Readonly<Record<string, DashboardView>> = {
     menu: { group: 'Inspect', icon: 'volumes' },
     needs: ['services.read'],
     List: lazyPage((pages) => pages.VolumeList),
-    Detail: lazyPage((pages) => pages.VolumePage),
+    Detail: lazyPage((pages) => pages.DataPage),
   },
   tasks: {
     title: 'Tasks',
@@ -149,6 +149,12 @@ const BY_ADDRESS: Readonly<Record<string, DashboardView>> = {
     needs: ['services.read'],
     List: lazyPage((pages) => pages.InstancesView),
     Detail: lazyPage((pages) => pages.InstancePage),
+  },
+  replace: {
+    title: 'Sites',
+    needs: ['nodes.read'],
+    List: SiteList,
+    Detail: lazyPage((pages) => pages.ReplacePage),
   },
   runs: {
     title: 'Runs',

@@ -309,6 +309,19 @@ const protectionSchema = z.strictObject({
 });
 export type DataProtection = z.output<typeof protectionSchema>;
 
+const schedulesSchema = z.array(z.strictObject({ cron: z.string(), timeZone: z.string() }));
+
+const backupPolicyViewSchema = z.strictObject({
+  schedules: z.strictObject({ snapshot: schedulesSchema, verify: schedulesSchema }),
+  keep: z.int(),
+  copyTo: z.array(z.string()),
+  /** Nobody has chosen a schedule or a destination, so the limits of the default apply. */
+  isDefault: z.boolean(),
+  /** Set if missing data is restored automatically, from a backup up to this age. */
+  restoreMaxAgeMs: z.optional(z.number()),
+});
+export type BackupPolicyView = z.output<typeof backupPolicyViewSchema>;
+
 export const volumeViewSchema = z.strictObject({
   /**
    * The volume's name, such as `db/data`. In a cluster, a volume of the parent's service `db` is
@@ -337,6 +350,8 @@ export const volumeViewSchema = z.strictObject({
   sizeBytes: z.optional(z.number()),
   /** The application, or else the service, that mounts the volume. Absent if there is none. */
   application: z.optional(identifierSchema),
+  /** The declared policy at its site, with the defaults. Absent if it needs no backup. */
+  policy: z.optional(backupPolicyViewSchema),
   /** If several nodes of a cluster have the volume, the worst. */
   protection: z.optional(protectionSchema),
   /** Absent until the node has reported it. If several nodes of a cluster have one, the worst. */

@@ -12,8 +12,16 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import type { VolumeJob } from '../core/node-calls.ts';
-import { findNewerThanLatest, isBackup } from '../core/policy.ts';
 import type { ListedSnapshot } from '../core/snapshot.ts';
+import {
+  findSnapshot,
+  foldersOf,
+  keeperOf,
+  originOf,
+  placeOf,
+  restorePlaceOf,
+  shorten,
+} from '../core/snapshot-choice.ts';
 import { ON_OPTION, type VolumeClient, withVolumes } from './volume-client.ts';
 
 const NAME = ['<name>', 'an application, or one of its services or volumes'] as const;
@@ -74,7 +82,9 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
     (name: string, id: string | undefined, _flags: unknown, called: Command) =>
       withVolumes(shell, called, name, async (client) => {
         const chosen = await chooseSnapshot(shell, client, id);
-        await atOrigin(client, chosen).runJob({ type: 'verify', snapshot: chosen.id });
+        await client
+          .at(client.target.on ?? originOf(chosen))
+          .runJob({ type: 'verify', snapshot: chosen.id });
         shell.stdout.write(`snapshot ${shorten(chosen.id)} of ${name} can be restored\n`);
       }),
   );
@@ -107,7 +117,7 @@ function addRestore(group: Command, shell: Shell): void {
         if (from !== undefined && client.target.on === undefined)
           throw new InvalidArgumentError('--from needs --on, the site that gets the data');
         const chosen = await chooseSnapshot(shell, client.at(from ?? client.target.on), id);
-        const target = atOrigin(client, chosen, chosen.dataOn && currentPathOf(chosen));
+        const target = client.at(client.target.on ?? restorePlaceOf(chosen));
         const place = target.target.on ? ` on ${target.target.on}` : '';
         const source = `snapshot ${shorten(chosen.id)}, taken on ${placeOf(chosen)} at ${formatTime(chosen.createdAtMs)}`;
         await confirm(
@@ -149,55 +159,20 @@ export function describeUndo(
   return taken ? `To undo this: ${command}\n` : '';
 }
 
-/** Never guesses between sites, or between the nodes of a service with several replicas. */
 async function chooseSnapshot(
   shell: Shell,
   client: VolumeClient,
   id: string | undefined,
 ): Promise<ListedSnapshot> {
-  const { name, on } = client.target;
-  const { isComplete, items: all } = await client.listSnapshots();
-  const matching = all.filter((one) => (id === undefined ? isBackup(one) : one.id.startsWith(id)));
-  const ofNode = matching.filter((one) => currentPathOf(one) === on);
-  const [latest, ...others] = ofNode.length > 0 ? ofNode : matching;
-  const hint = `List the snapshots: tendril volume snapshots ${name}.`;
-  if (!latest) {
-    const what = `${id ? `snapshot ${id}` : 'a backup'} of ${name}${on ? ` from ${on}` : ''}`;
-    const advice = isComplete
-      ? `${hint} To restore another site's, add --from.`
-      : 'It may be in a place that did not respond. Try again once that place is reachable.';
-    throw new HintedError('not_found', what, [], advice);
-  }
-  if (id !== undefined && others.length > 0)
-    throw new HintedError('conflict', `several snapshots begin with ${id}`, [], hint);
-  if (others.some((one) => currentPathOf(one) !== currentPathOf(latest))) {
-    const places = [...new Set([latest, ...others].map(placeOf))].sort();
-    const what = `${name} has snapshots from ${places.slice(0, 10).join(', ')}`;
-    throw new HintedError('conflict', what, [], 'Choose a place with --on, or name a snapshot.');
-  }
-  const newer = findNewerThanLatest(latest, others, shell.nowMs());
-  if (!newer) return latest;
-  throw new HintedError(
-    'conflict',
-    `a clock was wrong, so ${shorten(latest.id)} is listed first although ${shorten(newer.id)} is newer`,
-    [],
-    `Name the snapshot that you want. ${hint}`,
-  );
+  const found = findSnapshot(await client.listSnapshots(), { ...client.target, id }, shell.nowMs());
+  if (found.ok) return found.value;
+  throw new HintedError(found.error.code, found.error.what, [], found.error.hint);
 }
 
-/** Unless the operator names a place, a snapshot goes to `preferred`, or back to its origin. */
-function atOrigin(
-  client: VolumeClient,
-  snapshot: ListedSnapshot,
-  preferred?: string,
-): VolumeClient {
-  const origin = snapshot.locations.includes('local') ? keeperOf(snapshot) : snapshot.site;
-  return client.at(client.target.on ?? preferred ?? (origin || undefined));
-}
-
-function listFolders({ hostFolders, volumes }: ListedSnapshot): string {
-  const names = volumes.map((name) => name.replace(/^[^/]+/, (owner) => splitLevel(owner).name));
-  return [...names, ...hostFolders].map((name) => `  ${printable(name)}\n`).join('');
+function listFolders(snapshot: ListedSnapshot): string {
+  return foldersOf(snapshot)
+    .map((name) => `  ${printable(name)}\n`)
+    .join('');
 }
 
 function formatSnapshots(items: readonly ListedSnapshot[], shell: Shell): string {
@@ -213,26 +188,4 @@ function formatSnapshots(items: readonly ListedSnapshot[], shell: Shell): string
     { head: ['ID', 'TAKEN-ON', 'AGE', 'TRIGGER', 'SIZE', 'STORED'], rows },
     lineWidthOf(shell),
   );
-}
-
-function pathOf({ node, site }: ListedSnapshot): string {
-  return site === '' ? node : `${site}/${node}`;
-}
-
-/** The snapshots from before a move belong to the node that has the data now. */
-function currentPathOf(snapshot: ListedSnapshot): string {
-  return pathOf({ ...snapshot, node: snapshot.dataOn ?? snapshot.node });
-}
-
-function keeperOf(snapshot: ListedSnapshot): string {
-  return pathOf({ ...snapshot, node: snapshot.keptOn ?? snapshot.node });
-}
-
-/** The only box of a site usually has the site's name. */
-function placeOf(snapshot: ListedSnapshot): string {
-  return snapshot.site.split('/').at(-1) === snapshot.node ? snapshot.site : pathOf(snapshot);
-}
-
-function shorten(id = ''): string {
-  return id.slice(0, 8);
 }

@@ -1,4 +1,5 @@
 /** Calls the routes for the data of one application, and follows its jobs. */
+
 import { randomBytes } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +19,7 @@ import {
   targetOf,
 } from '../../../core/model/messages/node-call.ts';
 import { backupLimits } from '../core/limits.ts';
+import { describeSilence, isLostCall, JOB_RETRY_MS } from '../core/lost-calls.ts';
 import {
   type DataTarget,
   FEED_JOB,
@@ -35,8 +37,6 @@ import {
 import type { ListedSnapshot } from '../core/snapshot.ts';
 
 export const ON_OPTION = ['--on <place>', 'the site or node, such as ulm or ulm/box2'] as const;
-
-const RETRY_MS = 2_000;
 
 /** Connects as the command says. `name` is an application, a service or a volume. */
 export function withVolumes(
@@ -107,8 +107,8 @@ export class VolumeClient {
           [status, isAnswered] = [job.step, true];
         } catch (error) {
           if (!isLost(error)) throw error;
-          status = `${job.on} is not responding; the job continues if the node is up`;
-          await sleep(RETRY_MS);
+          status = describeSilence(job.on);
+          await sleep(JOB_RETRY_MS);
         }
     };
     try {
@@ -149,8 +149,7 @@ export class VolumeClient {
 }
 
 function isLost(error: unknown): error is CodedError {
-  const codes = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
-  return error instanceof CodedError && codes.includes(error.code);
+  return error instanceof CodedError && isLostCall(error.code);
 }
 
 /** The last chunk is empty. */

@@ -12,14 +12,15 @@ import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from '../../../data/core/application-data.ts';
 import { backupOrderAt } from '../../../data/core/backup-orders.ts';
-import { findExemption } from '../../../data/core/backup-settings.ts';
+import { findExemption, policyOf } from '../../../data/core/backup-settings.ts';
 import { hasId } from '../../../data/core/data-table.ts';
 import { findAbsent } from '../../../data/core/known-data.ts';
 import { isFinished, movesOf } from '../../../services/volume-moves/core/records.ts';
 import { hasSingleCopy, listMembers, locateData } from './locate.ts';
 import type { DataLayout, JobOrder, SnapshotList } from './node-calls.ts';
-import { findNewerThanLatest, isBackup, policyOf, sortNewestFirst } from './policy.ts';
+import { sortNewestFirst } from './policy.ts';
 import type { ListedSnapshot } from './snapshot.ts';
+import { findNewerThanLatest, isBackup } from './snapshot-choice.ts';
 
 export type RestoreTerms = NonNullable<JobOrder['automatic']>;
 

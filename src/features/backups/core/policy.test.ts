@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { assignment } from '../../../core/agent/testing.ts';
-import { readBackupOrder } from '../../../data/core/backup-settings.ts';
-import { findExpired, orderOf, policyOf } from './policy.ts';
+import { policyOf, readBackupOrder } from '../../../data/core/backup-settings.ts';
+import { findExpired, orderOf } from './policy.ts';
 import { snapshotAt } from './testing.ts';
 
 const policyFor = (...specs: Record<string, unknown>[]) =>

@@ -5,8 +5,9 @@
  *  - backups/survive-clock-steps: A step of the clock never stops a schedule, and causes at most
  *    one extra run. Correcting a clock that was behind causes none.
  */
+
 import { isClockSet } from '../../../core/base/clock-history.ts';
-import type { BackupSchedule } from './policy.ts';
+import type { BackupSchedule } from '../../../data/core/backup-settings.ts';
 
 /** As in cron, a clock that goes back by less than this does not repeat a time. */
 const SMALL_STEP_MS = 3 * 3_600_000;

@@ -24,12 +24,12 @@ import {
   dataUserOf,
   foldersOfApplication,
 } from '../../../data/core/application-data.ts';
-import { findExemption } from '../../../data/core/backup-settings.ts';
+import { type BackupPolicy, findExemption, policyOf } from '../../../data/core/backup-settings.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { backupLimits } from '../core/limits.ts';
-import { type BackupPolicy, orderOf, policyOf } from '../core/policy.ts';
+import { orderOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { findUndoPoint } from '../core/undo-points.ts';
 import type { SnapshotCopies } from '../ports/snapshot-copies.ts';

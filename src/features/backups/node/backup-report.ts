@@ -1,11 +1,12 @@
 /** What a node reports about the backups of one volume or host folder. */
+
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { ReportedBackup, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { isWithin } from '../../../core/model/spec/host-folders.ts';
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
 import { findExemption } from '../../../data/core/backup-settings.ts';
-import { isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
+import { isBackup } from '../core/snapshot-choice.ts';
 import type { LocalApplication } from './application.ts';
 import { type DataSurvey, folderOf } from './survey.ts';
 

@@ -1,4 +1,5 @@
 /** Follows the backup policy of one application: takes, copies, verifies and expires snapshots. */
+
 import { nextStart } from '../../../adapters/cron/next-start.ts';
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { detectRestic } from '../../../adapters/native/linux/restic-version.ts';
@@ -11,11 +12,12 @@ import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, type ErrorCode, withoutTitle } from '../../../core/model/errors.ts';
 import type { ReportedBackup, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
-import { findExemption } from '../../../data/core/backup-settings.ts';
+import { type BackupSchedule, findExemption } from '../../../data/core/backup-settings.ts';
 import { COPY_LOST } from '../../../data/core/backup-status.ts';
 import { backupLimits } from '../core/limits.ts';
-import { type BackupSchedule, continueOrder, findExpired, isBackup } from '../core/policy.ts';
+import { continueOrder, findExpired } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
+import { isBackup } from '../core/snapshot-choice.ts';
 import { Timetable } from '../core/timetable.ts';
 import type { LocalApplication } from './application.ts';
 import { reportBackup, STORE_IS_LOCAL } from './backup-report.ts';

@@ -3,14 +3,13 @@
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { abortAfter } from '../../../async/sleep.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
-import { readBackupOrder } from '../../../data/core/backup-settings.ts';
+import { policyOf, readBackupOrder } from '../../../data/core/backup-settings.ts';
 import { type CallNode, callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { createBackupApi } from '../api/index.ts';
 import type { VolumeRelayComponents } from '../api/volume-relay.ts';
 import { LIST_COPIES_MS } from '../core/copies/messages.ts';
-import { policyOf } from '../core/policy.ts';
 import type { CopyCatalog } from '../ports/snapshot-copies.ts';
 import { AutomaticRestores } from './automatic-restores.ts';
 import { copiesOnReplica } from './copies/replica.ts';

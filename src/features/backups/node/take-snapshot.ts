@@ -6,6 +6,7 @@
  *  - backups/default-is-harmless: A snapshot under the default policy freezes briefly, gives way
  *    to every change of the instances, and is skipped if the data is unchanged.
  */
+
 import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { runInSandbox, type SandboxMount } from '../../../adapters/native/linux/data-sandbox.ts';
 import { whileFrozen } from '../../../adapters/native/linux/freeze.ts';
@@ -24,8 +25,8 @@ import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts'
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import { backupLimits } from '../core/limits.ts';
-import { isBackup } from '../core/policy.ts';
 import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
+import { isBackup } from '../core/snapshot-choice.ts';
 import type { LocalApplication } from './application.ts';
 import type { JobProgress } from './job.ts';
 import type { ResticRepository } from './restic.ts';

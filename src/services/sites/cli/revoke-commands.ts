@@ -1,4 +1,5 @@
 /** `tendril site revoke` and `tendril site replace` */
+
 import type { Command } from 'commander';
 import { outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
@@ -18,11 +19,11 @@ import { formatDuration } from '../../../core/base/duration.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { explainToken } from '../../../features/cli.ts';
+import { describeReplacement, REPLACEMENT_TOKEN_MS, whyNotReplace } from '../core/replacement.ts';
 import { siteViewSchema } from '../core/schema.ts';
 import { formatExposure } from './describe-site.ts';
 
 const GUIDE = 'docs/how-to/lost-boxes.md';
-const WEEK_MS = 7 * 24 * 3_600_000;
 
 const NAME = ['<name>', 'name of the site, such as ulm or south/ulm'] as const;
 
@@ -63,9 +64,14 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
     .option('--ttl <duration>', 'time until the token expires (default: 7d)', durationOption)
     .option('-y, --yes', 'do not ask for confirmation');
   addExamples(replaceCommand, 'tendril site replace garching > token').action(
-    (written: string, { ttl = WEEK_MS, yes }: { ttl?: number; yes?: boolean }, called: Command) =>
+    (
+      written: string,
+      { ttl = REPLACEMENT_TOKEN_MS, yes }: { ttl?: number; yes?: boolean },
+      called: Command,
+    ) =>
       atParent(called, written, async (parent, name) => {
-        await checkMayReplace(parent);
+        const refusal = whyNotReplace(await new UserClient(parent.transport).whoami());
+        if (refusal) throw new CodedError('forbidden', refusal);
         if (!yes) await confirmReplacement(shell, parent, name);
         shell.stderr.write(await revoke(parent, name));
         const { token } = await parent.createToken({
@@ -80,28 +86,11 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
   );
 }
 
-/** Otherwise, a user could lock the box out and then be refused the token for its replacement. */
-async function checkMayReplace({ transport }: ApiClient): Promise<void> {
-  const { grants } = await new UserClient(transport).whoami();
-  const held = grants.flatMap(({ namespaces, permissions }) => (namespaces ? [] : permissions));
-  const missing = ['nodes.write', 'objects.read'].filter((one) => !held.includes(one));
-  if (missing.length > 0)
-    throw new CodedError(
-      'forbidden',
-      `replacing a site needs ${missing.join(' and ')} for all namespaces`,
-    );
-}
-
-/** A mistyped name would cut off a working shop until someone visits it. */
 async function confirmReplacement(shell: Shell, parent: ApiClient, name: string): Promise<void> {
   const { state } = await parent.child('cluster', name);
   const isOnline = ['ready', 'cordoned', 'draining'].includes(state);
   if (!isOnline && !canAsk(shell)) return;
-  const facts = [
-    isOnline ? `${name} is online.` : `${name} is offline, but its box may still be working.`,
-    'Replacing it locks its current box out until someone enters a token there.',
-  ];
-  await confirmFacts(shell, facts);
+  await confirmFacts(shell, describeReplacement(name, isOnline));
 }
 
 /** Resolves with the report for the operator. */

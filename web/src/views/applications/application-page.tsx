@@ -12,6 +12,7 @@ import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
 import { rolloutHref } from '../rollouts/rollouts.ts';
 import { SERVICE_COLUMNS } from '../services/service-list.tsx';
+import { ApplicationData } from '../volumes/data-sections.tsx';
 import { ApplicationActions } from './application-actions.tsx';
 import { ApplicationSites } from './application-sites.tsx';
 import { GitSourceSection } from './git-source.tsx';
@@ -57,6 +58,7 @@ export function ApplicationPage({ name }: { readonly name: string }) {
         />
       </Section>
       {view.owner === 'user' && <ApplicationSites application={application} />}
+      <ApplicationData name={name} />
       <OtherMembers application={application} />
       <Section title="History">
         <ApplicationHistory application={application} />

@@ -79,7 +79,13 @@ function RevokeDialog({ name, onClose }: Closable & { readonly name: string }) {
   );
 }
 
-function NameField({ name, onTyped }: { readonly name: string; onTyped(text: string): void }) {
+export function NameField({
+  name,
+  onTyped,
+}: {
+  readonly name: string;
+  onTyped(text: string): void;
+}) {
   return (
     <label>
       Type {name} to confirm

@@ -19,6 +19,8 @@ import { Missing } from '../missing.tsx';
 import { ConditionNotice } from '../nodes/condition-notice.tsx';
 import { linkFacts } from '../nodes/link-facts.ts';
 import { rolloutHref } from '../rollouts/rollouts.ts';
+import { SiteData } from '../volumes/data-sections.tsx';
+import { ReplaceLink } from '../volumes/replace-page.tsx';
 import { JoinSteps } from './add-site.tsx';
 import { RemoveSiteButton, RevokeSiteButton } from './remove-site.tsx';
 import { ServiceAtSiteActions } from './service-at-site.tsx';
@@ -48,6 +50,7 @@ export function SitePage({ name }: { readonly name: string }) {
               Open site dashboard
             </a>
           )}
+          <ReplaceLink site={site} />
           <RevokeSiteButton site={site} />
           <RemoveSiteButton site={site} />
         </>
@@ -69,6 +72,7 @@ export function SitePage({ name }: { readonly name: string }) {
           <Services site={site} />
         </Section>
       )}
+      {hasJoined && may('services.read') && <SiteData site={name} />}
       <Columns>
         {hasJoined && (
           <Section title="Nodes" actions={<AsOf site={site} />}>
