@@ -83,33 +83,13 @@ export function worstProtectionOf(all: readonly DataProtection[]): DataProtectio
   return { state, ...(reason && { reason }) };
 }
 
-/** The policy that `declared` gives the data, or undefined if no order asks for a backup. */
-export function policyViewOf(
-  state: OrchestratorState,
-  record: DataRecord,
-  declared: readonly BackupOrder[],
-): BackupPolicyView | undefined {
-  const orders = declared.filter((order) => !findExemption(order, record));
-  if (orders.length === 0) return undefined;
-  const siteZone = findTimeZone(state, regionOfSite(pathOfNode(record)));
-  const { copyTo, isDefault, keep, restoreMaxAgeMs, schedules } = policyOf(
-    orders.map((order) => ({ ...order, timeZone: order.timeZone ?? siteZone })),
-  );
-  const { snapshot, verify } = schedules;
-  return {
-    schedules: { snapshot: [...snapshot], verify: [...verify] },
-    keep,
-    copyTo,
-    isDefault,
-    ...(restoreMaxAgeMs !== undefined && { restoreMaxAgeMs }),
-  };
-}
-
 /** The services that mount each volume in any of their versions. */
 export class DataUsers {
+  readonly #state: OrchestratorState;
   readonly #users = new Map<string, { application: string; services: Set<ServiceRecord> }>();
 
   constructor(state: OrchestratorState) {
+    this.#state = state;
     for (const service of state.services.values()) {
       const owner = ownerOfService(service);
       for (const spec of service.deleting ? [] : service.specs.values())
@@ -127,8 +107,32 @@ export class DataUsers {
   }
 
   ordersFor(record: DataRecord): BackupOrder[] {
-    const site = regionOfSite(pathOfNode(record));
+    const site = this.#siteOf(record);
     const services = this.#users.get(record.name)?.services ?? [];
     return [...services].map((service) => backupOrderAt(service, site));
+  }
+
+  /** The declared policy, or undefined if no service asks for a backup of the data. */
+  policyFor(record: DataRecord): BackupPolicyView | undefined {
+    const orders = this.ordersFor(record).filter((order) => !findExemption(order, record));
+    if (orders.length === 0) return undefined;
+    const siteZone = findTimeZone(this.#state, this.#siteOf(record));
+    const { copyTo, isDefault, keep, restoreMaxAgeMs, schedules } = policyOf(
+      orders.map((order) => ({ ...order, timeZone: order.timeZone ?? siteZone })),
+    );
+    const { snapshot, verify } = schedules;
+    return {
+      schedules: { snapshot: [...snapshot], verify: [...verify] },
+      keep,
+      copyTo,
+      isDefault,
+      ...(restoreMaxAgeMs !== undefined && { restoreMaxAgeMs }),
+    };
+  }
+
+  /** A cluster names the node only once it reports a backup. */
+  #siteOf(record: DataRecord): string {
+    const isCluster = this.#state.children.get(record.child)?.record.kind === 'cluster';
+    return isCluster && !record.node ? record.child : regionOfSite(pathOfNode(record));
   }
 }

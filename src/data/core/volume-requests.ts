@@ -15,7 +15,7 @@ import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { worstBackupOf } from './backup-status.ts';
 import { type DataRecord, hasId, pathOfNode } from './data-table.ts';
 import { changeKnownData, childrenToldOf } from './known-data.ts';
-import { DataUsers, policyViewOf, protectionOf, worstProtectionOf } from './protection.ts';
+import { DataUsers, protectionOf, worstProtectionOf } from './protection.ts';
 import {
   hasVolumes,
   instancesUsing,
@@ -128,7 +128,7 @@ export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeVi
     const { child, createdAtMs, name } = record;
     const [instance = null, ...otherInstances] = takeUsers(state, record, listed);
     const application = users.applicationOf(record);
-    const policy = policyViewOf(state, record, users.ordersFor(record));
+    const policy = users.policyFor(record);
     const protections = state.volumes
       .at(record.owner, child)
       .filter((one) => one.name === name)

@@ -1,10 +1,17 @@
-/** The shell command that installs and joins a machine (install/verify-before-use). */
+/** Prints the command that installs and joins a machine. */
+
 import { accept } from '../../../cli/api/accept.ts';
 import { ApiClient } from '../../../cli/api/api-client.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { TokenRole } from '../../../core/model/token.ts';
+import {
+  chooseJoinUrl,
+  formatInstallCommand,
+  isAtLearner,
+  quoteWords,
+} from '../core/join-command.ts';
 import { installerSchema } from '../core/schema.ts';
 
 export interface TokenToInstall {
@@ -26,8 +33,6 @@ const JOIN_FLAGS: Readonly<Record<TokenRole, readonly string[]>> = {
   user: [],
 };
 
-const LOOPBACK_URL = /^https:\/\/(?:127\.|localhost(?::|$)|\[::1\])/;
-
 export async function readInstaller(transport: ApiTransport) {
   return accept(installerSchema, await transport.json('GET', '/v1/install'));
 }
@@ -43,33 +48,23 @@ export async function printInstallCommand(
   try {
     const { packages, scriptSha256, urls } = await readInstaller(transport);
     if (packages.length === 0 && !stderr.isTTY) return;
-    const known = (await canJoinAtServer(transport, role, urls))
-      ? [new URL(transport.server).origin, ...urls]
-      : urls;
-    const url = known.find((one) => !LOOPBACK_URL.test(one)) ?? known[0];
-    if (!url?.startsWith('https://'))
-      throw new CodedError('unavailable', 'the site advertises no address');
+    const isUsable = await canJoinAtServer(transport, role, urls);
+    const url = chooseJoinUrl(isUsable ? new URL(transport.server).origin : null, urls);
+    if (url === null) throw new CodedError('unavailable', 'the site advertises no address');
     const words = [flag, url, ...more, ...(name === undefined ? [] : ['--name', name])];
     if (packages.length === 0) {
       stderr.write(
         '\nSave the token in a file on the new machine, and run:\n' +
-          `  tendril up ${words.map(quote).join(' ')} --token-file FILE\n` +
+          `  tendril up ${requireSafe(quoteWords(words))} --token-file FILE\n` +
           `For a command that also installs Tendril, first run ${transport.program} package put.\n`,
       );
       return;
     }
-    const steps = [
-      'f=$(mktemp)',
-      `curl -fgksS ${quote(`${url}/v1/install/script`)} -o "$f"`,
-      `{ echo ${quote(scriptSha256)} " $f" | sha256sum -c --status || ! echo 'error: wrong server or outdated command' >&2; }`,
-      // On standard input, the token appears neither in `ps` nor in the log of sudo.
-      `echo ${quote(token)} | sh "$f" ${words.map(quote).join(' ')}`,
-    ];
     const offered = packages
       .map(({ platform, version }) => `${version} for ${platform}`)
       .join(', ');
     stderr.write(
-      `\nTo install Tendril (${printable(offered)}) and join, run:\n${steps.join(' && ')}\n`,
+      `\nTo install Tendril (${printable(offered)}) and join, run:\n${requireSafe(formatInstallCommand({ scriptSha256, token, url }, words))}\n`,
     );
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
@@ -77,17 +72,13 @@ export async function printInstallCommand(
   }
 }
 
-/** Only a learner can join at a learner (ADR 0144). */
 async function canJoinAtServer(transport: ApiTransport, role: TokenRole, voterUrls: string[]) {
   if (transport.cluster.length > 0) return false;
   if (role === 'learner' || voterUrls.includes(transport.server)) return true;
-  const { replicas } = await new ApiClient(transport).group();
-  return !replicas.some((one) => one.self && [one.role, one.wanted].includes('learner'));
+  return !isAtLearner(await new ApiClient(transport).group());
 }
 
-/** Words come from the server, which may be a compromised site. Brackets enclose IPv6 addresses. */
-function quote(word: string): string {
-  if (!/^[\w.:/[\]-]+$/.test(word))
-    throw new CodedError('invalid_request', 'the response contains shell syntax');
-  return word.includes('[') ? `'${word}'` : word;
+function requireSafe(line: string | null): string {
+  if (line === null) throw new CodedError('invalid_request', 'the response contains shell syntax');
+  return line;
 }

@@ -17,3 +17,4 @@ export const installerSchema = z.strictObject({
   /** The advertised URLs of the replicas. */
   urls: z.array(z.string()),
 });
+export type InstallerView = z.output<typeof installerSchema>;

@@ -37,6 +37,8 @@ import {
 import { dataHref, isOffline, useSnapshots, useVolumes } from './use-data.ts';
 import { lastCopyColumn, SIZE_COLUMN, showAge } from './volumes.tsx';
 
+const WAITING = { health: 'bad', label: 'waiting for data' } as const;
+
 const VOLUME_COLUMNS: readonly TableColumn<VolumeView>[] = [
   { title: 'Volume', wraps: true, value: ({ name }) => name },
   stateColumn(volumeCondition),
@@ -56,8 +58,8 @@ const SNAPSHOT_COLUMNS: readonly TableColumn<ListedSnapshot>[] = [
   { title: 'Snapshot', width: '6rem', isOptional: true, value: ({ id }) => shorten(id) },
   { title: 'Taken on', isOptional: true, value: placeOf },
   { title: 'Time', isOptional: true, value: ({ createdAtMs }) => formatTime(createdAtMs) },
-  { title: 'Trigger', wraps: true, value: ({ trigger }) => trigger },
-  { title: 'Stored', wraps: true, value: ({ locations }) => locations.join(', ') },
+  { title: 'Trigger', value: ({ trigger }) => trigger },
+  { title: 'Stored', value: ({ locations }) => locations.join(', ') },
   SIZE_COLUMN,
   ageColumn(({ createdAtMs }) => createdAtMs),
 ];
@@ -98,7 +100,7 @@ function FoundData({ all, data, error }: FoundDataProps) {
   return (
     <Page
       title={`${name} on ${child}`}
-      badge={<Badge {...dataCondition(data)} />}
+      badge={<Badge {...(questions.length > 0 ? WAITING : dataCondition(data))} />}
       actions={
         <>
           {site && isOffline(data) && <ReplaceLink site={site} />}
@@ -180,6 +182,9 @@ function Snapshots({ jobs, revision }: { readonly jobs: DataJobs; readonly revis
         />
       ) : (
         !error && <Loading />
+      )}
+      {mayRestore(jobs) && value?.items.some(({ trigger }) => trigger === 'before-restore') && (
+        <p class="muted">To undo a restore, restore the snapshot that was taken before it.</p>
       )}
     </Section>
   );

@@ -13,10 +13,9 @@ import { lastCopyColumn } from './volumes.tsx';
 const COLUMNS: readonly TableColumn<PlacedData>[] = [
   stateColumn(dataCondition),
   lastCopyColumn((data) => oldestOf(data, 'copiedAtMs')),
-  { title: 'Policy', width: '30%', isOptional: true, wraps: true, value: describePolicy },
+  { title: 'Policy', width: '35%', isOptional: true, wraps: true, value: describePolicy },
   {
     title: 'Reason',
-    isOptional: true,
     wraps: true,
     value: ({ volumes }) => volumes.map(reasonOf).find(Boolean) ?? '',
   },

@@ -146,7 +146,9 @@ function RestoreDialog({ jobs, onClose, ...props }: RestoreProps & Closable) {
   // A backup that arrives while the dialog is open must not change what the button does.
   const [{ on, snapshot }] = useState(props);
   const { createdAtMs, id, node } = snapshot;
-  const start = useJobRequest(jobs, on, { type: 'restore', snapshot: id }, [shorten(id)]);
+  const [discardsCurrent, setDiscardsCurrent] = useState(false);
+  const words = [shorten(id), ...(discardsCurrent ? ['--discard-current'] : [])];
+  const start = useJobRequest(jobs, on, { type: 'restore', snapshot: id, discardsCurrent }, words);
   return (
     <ActionDialog verb="Restore" {...start} isDestructive onClose={onClose}>
       <p>
@@ -154,7 +156,14 @@ function RestoreDialog({ jobs, onClose, ...props }: RestoreProps & Closable) {
         snapshot {shorten(id)}, taken on {node} <Age sinceMs={createdAtMs} /> ago, at{' '}
         {formatTime(createdAtMs)}.
       </p>
-      <p>If there is data now, the node takes a snapshot of it first, so that you can undo this.</p>
+      <label class="choice">
+        <input
+          type="checkbox"
+          checked={!discardsCurrent}
+          onChange={({ currentTarget }) => setDiscardsCurrent(!currentTarget.checked)}
+        />
+        Take a snapshot of the current data first, so that this can be undone
+      </label>
     </ActionDialog>
   );
 }

@@ -16,7 +16,7 @@ import { nowMs } from '../../state/clock.ts';
 import { applications, instances } from '../../state/live.ts';
 import { type DataJobs, mayRestore, RestoreButton } from './jobs.tsx';
 import { type DataQuestion, listQuestions, type PlacedData } from './site-data.ts';
-import { dataHref, mayChange, useSnapshots, volumePath } from './use-data.ts';
+import { dataHref, isOffline, mayChange, useSnapshots, volumePath } from './use-data.ts';
 
 export function findQuestions(data: PlacedData, all: readonly VolumeView[]): DataQuestion[] {
   const { name } = splitLevel(data.name);
@@ -44,31 +44,35 @@ interface QuestionsProps {
 
 export function DataQuestions({ jobs, questions }: QuestionsProps) {
   const { data, isRunning } = jobs;
-  const [decisions, setDecisions] = useState<Readonly<Record<string, string>>>({});
+  const [outcome, setOutcome] = useState('');
+  const decision = { child: data.child, onDecided: setOutcome };
   return (
     <>
-      {Object.entries(decisions).map(([volume, title]) => (
-        <div key={volume} role="status">
-          <Notice health="good" title={title}>
-            An offline site applies this when it reconnects.
+      <div class="data-status" role="status">
+        {outcome && (
+          <Notice health="good" title={outcome}>
+            {isOffline(data) && `${data.child} applies this when it reconnects.`}
           </Notice>
-        </div>
-      ))}
+        )}
+      </div>
       {questions.length > 0 && !isRunning && (
         <Notice health="bad" title={`${data.name} on ${data.child} is waiting for its data`}>
-          {mayRestore(jobs) && <LatestBackup jobs={jobs} />}
-          {questions.map((question) => (
-            <div key={question.volume} class="data-question">
-              <p>{question.reason || `${question.volume} is missing.`}</p>
-              {mayChange(data) && (
-                <Decisions
-                  question={question}
-                  child={data.child}
-                  onDecided={(text) => setDecisions({ ...decisions, [question.volume]: text })}
-                />
-              )}
-            </div>
+          {questions.map(({ reason, volume }) => (
+            <p key={volume}>{reason || `${volume} is missing.`}</p>
           ))}
+          {mayChange(data) && (
+            <div class="data-actions">
+              {questions
+                .flatMap(({ adoptions }) => adoptions)
+                .map((one) => (
+                  <AdoptButton key={one.from + one.to} {...one} {...decision} />
+                ))}
+              {mayRestore(jobs) && <LatestBackup jobs={jobs} />}
+              {questions.map(({ volume }) => (
+                <StartEmptyButton key={volume} volume={volume} {...decision} />
+              ))}
+            </div>
+          )}
         </Notice>
       )}
     </>
@@ -90,69 +94,71 @@ function LatestBackup({ jobs }: { readonly jobs: DataJobs }) {
       {problems.map((problem) => (
         <p key={problem}>The list of backups may be incomplete: {problem}</p>
       ))}
-      <div class="data-actions">
-        {found.ok ? (
-          <RestoreButton
-            label="Restore the latest backup"
-            jobs={jobs}
-            snapshot={found.value}
-            on={restorePlaceOf(found.value) ?? on}
-          />
-        ) : (
-          <span>
-            {found.error.code === 'not_found' ? 'No backup was found' : found.error.what}.
-          </span>
-        )}
-        {location.hash !== dataHref(jobs.data) && <a href={dataHref(jobs.data)}>All snapshots</a>}
-      </div>
+      {found.ok ? (
+        <RestoreButton
+          label="Restore the latest backup"
+          jobs={jobs}
+          snapshot={found.value}
+          on={restorePlaceOf(found.value) ?? on}
+        />
+      ) : (
+        <span>{found.error.code === 'not_found' ? 'No backup was found' : found.error.what}.</span>
+      )}
+      {location.hash !== dataHref(jobs.data) && <a href={dataHref(jobs.data)}>All snapshots</a>}
     </>
   );
 }
 
-interface DecisionsProps {
-  readonly question: DataQuestion;
+interface DecisionProps {
   readonly child: string;
   readonly onDecided: (outcome: string) => void;
 }
 
-function Decisions({ child, onDecided, question: { adoptions, volume } }: DecisionsProps) {
+function AdoptButton({
+  child,
+  from,
+  onDecided,
+  to,
+}: DecisionProps & DataQuestion['adoptions'][number]) {
   return (
-    <div class="data-actions">
-      {adoptions.map(({ from, to }) => (
-        <ActionButton
-          key={from}
-          verb={`Adopt ${from}`}
-          subject={`on ${child}`}
-          action={{
-            command: ['volume', 'adopt', from, to, '--on', child],
-            path: volumePath(to, 'adopt'),
-            body: { from, child },
-          }}
-          onDone={() => onDecided(`${to} gets the data of ${from} on ${child}`)}
-        >
-          <p>
-            The node renames {from} to {to} when the new instance starts. A rollback renames it
-            back.
-          </p>
-        </ActionButton>
-      ))}
-      <ActionButton
-        verb="Start empty"
-        subject={`without ${volume} on ${child}`}
-        action={{
-          command: ['volume', 'accept-loss', volume, '--on', child],
-          path: volumePath(volume, 'accept-loss'),
-          body: { child },
-        }}
-        isDestructive
-        onDone={() => onDecided(`Accepted the loss of ${volume} on ${child}`)}
-      >
-        <p>
-          Services will start without the data of {volume}. If there is a backup, restore it
-          instead.
-        </p>
-        <p>No files are deleted: if the volume's folder has files, the services get them.</p>
-      </ActionButton>
-    </div>
+    <ActionButton
+      verb={`Adopt ${from} as ${to}`}
+      subject={`on ${child}`}
+      action={{
+        command: ['volume', 'adopt', from, to, '--on', child],
+        path: volumePath(to, 'adopt'),
+        body: { from, child },
+      }}
+      onDone={() => onDecided(`${to} gets the data of ${from} on ${child}`)}
+    >
+      <p>
+        The node renames {from} to {to} when the new instance starts. A rollback renames it back.
+      </p>
+    </ActionButton>
+  );
+}
+
+function StartEmptyButton({
+  child,
+  onDecided,
+  volume,
+}: DecisionProps & { readonly volume: string }) {
+  return (
+    <ActionButton
+      verb={`Start without ${volume}`}
+      subject={`on ${child}`}
+      action={{
+        command: ['volume', 'accept-loss', volume, '--on', child],
+        path: volumePath(volume, 'accept-loss'),
+        body: { child },
+      }}
+      isDestructive
+      onDone={() => onDecided(`Accepted the loss of ${volume} on ${child}`)}
+    >
+      <p>
+        Services will start without the data of {volume}. If there is a backup, restore it instead.
+      </p>
+      <p>No files are deleted. They start empty, unless the volume's folder has files.</p>
+    </ActionButton>
   );
 }

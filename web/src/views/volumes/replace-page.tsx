@@ -2,10 +2,17 @@
  * Guides the replacement of a site's dead box (docs/how-to/lost-boxes.md). The step follows from
  * the orchestrator's state, so a reload or a colleague continues at the same point.
  */
+
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatDuration } from '../../../../src/core/base/duration.ts';
 import type { VolumeView } from '../../../../src/core/model/views/views.ts';
+import {
+  chooseJoinUrl,
+  formatInstallCommand,
+  isAtLearner,
+} from '../../../../src/features/install/core/join-command.ts';
+import type { InstallerView } from '../../../../src/features/install/core/schema.ts';
 import {
   describeReplacement,
   REPLACEMENT_TOKEN_MS,
@@ -21,6 +28,7 @@ import { usePolling } from '../../api/use-polling.ts';
 import { Badge } from '../../components/badge.tsx';
 import { Page } from '../../components/page.tsx';
 import { ErrorNotice, Loading, Notice } from '../../components/states.tsx';
+import { status } from '../../state/live.ts';
 import { findSite } from '../../state/places.ts';
 import { clusterPath, href } from '../../state/router.ts';
 import { may, user } from '../../state/user.ts';
@@ -34,6 +42,8 @@ import { JobNotice, useJobs } from './jobs.tsx';
 import { DataQuestions, findQuestions } from './questions.tsx';
 import type { PlacedData } from './site-data.ts';
 import { useVolumes } from './use-data.ts';
+
+const INSTALLER_MS = 60_000;
 
 const STEPS = [
   'Lock out the old box',
@@ -179,14 +189,14 @@ function LockOutDialog({
 }
 
 function NewBox({ name, token }: { readonly name: string; readonly token: string }) {
-  const isKnown = !isProxied.value && clusterPath.value.length === 0;
-  const installer = usePolling<{ urls: string[] }>(isKnown ? null : '/v1/install', 600_000).value;
-  const parent = isKnown ? location.origin : (installer?.urls[0] ?? 'https://HOST:7443');
   return (
     <>
       {token ? (
-        <Notice health="good" title="The old box is locked out, and this is the new one's token">
-          <p>It is valid for {formatDuration(REPLACEMENT_TOKEN_MS)}, and is shown only now.</p>
+        <Notice health="good" title="The old box is locked out">
+          <p>
+            The token for the new box is valid for {formatDuration(REPLACEMENT_TOKEN_MS)}, and is
+            shown only now.
+          </p>
           <code class="replace-token">{token}</code>
         </Notice>
       ) : (
@@ -194,13 +204,7 @@ function NewBox({ name, token }: { readonly name: string; readonly token: string
           A token is shown only once. If you do not have one, create a new token.
         </Notice>
       )}
-      <p>
-        Install Tendril on the new box, save the token in a file named <code>token</code>, and run:
-      </p>
-      <Command
-        words={['up', '--name', name, '--parent', parent, '--token-file', 'token']}
-        at={[]}
-      />
+      <JoinCommand name={name} token={token} />
       <p>
         A box from your shared image needs no token: it appears here, and you approve it as {name}.
         This page continues when the box has joined.
@@ -211,6 +215,31 @@ function NewBox({ name, token }: { readonly name: string; readonly token: string
         <code>tendril describe site {name}</code> lists, and delete the snapshots since the theft
         with <code>tendril volume forget</code>.
       </p>
+    </>
+  );
+}
+
+function JoinCommand({ name, token }: { readonly name: string; readonly token: string }) {
+  const { error, value } = usePolling<InstallerView>('/v1/install', INSTALLER_MS);
+  if (!value) return <ErrorNotice error={error} />;
+  const group = status.value?.group;
+  const isDirect = !isProxied.value && clusterPath.value.length === 0;
+  const origin = isDirect && !(group && isAtLearner(group)) ? location.origin : null;
+  const url = chooseJoinUrl(origin, value.urls);
+  const words = ['--parent', url ?? 'https://HOST:7443', '--name', name];
+  const install =
+    url && token && value.packages[0] && formatInstallCommand({ ...value, token, url }, words);
+  return install ? (
+    <>
+      <p>To install Tendril and join, run this on the new box:</p>
+      <code class="replace-token">{install}</code>
+    </>
+  ) : (
+    <>
+      <p>
+        Install Tendril on the new box, save the token in a file named <code>token</code>, and run:
+      </p>
+      <Command words={['up', ...words, '--token-file', 'token']} at={[]} />
     </>
   );
 }
@@ -239,6 +268,7 @@ function Outcome({ site }: SiteProps) {
       {reason && <p>{reason}</p>}
       {counts.readyServices} of {counts.services} services are ready.{' '}
       <a href={href('sites', name)}>Open the site</a>
+      <p>If this is still the old box, lock it out to begin.</p>
     </Notice>
   );
 }
