@@ -167,6 +167,7 @@ export class Deployment {
     name: string,
     parent: string | null,
     works: boolean,
+    token?: string,
   ): Promise<TendrilProcess> {
     const port = this.#options.port?.(name) ?? (await freePort());
     const link = parent === null ? null : await this.#wireTo(parent);
@@ -177,7 +178,7 @@ export class Deployment {
             '--parent',
             this.#url(parent, link),
             '--token',
-            await this.token(parent, 'cluster', name),
+            token ?? (await this.token(parent, 'cluster', name)),
           ];
     const flags = works ? this.#capacity() : ['--no-worker'];
     const publicUrl = this.#options.wires ? ['--public-url', NOWHERE] : [];
