@@ -192,6 +192,7 @@ test('a shop whose volume is gone starts empty once the loss is accepted', async
   await rm(join(fleet.node('ulm').directory, 'volumes/shop.1/sales'), { recursive: true });
   await tendril('start', 'shop-db');
   await goTo(page, DATA_PAGE);
+  await rowsWith(page, 'volumes', 'missing').waitFor();
   expect(await act('Start without shop/sales')).toBe(
     'tendril volume accept-loss shop/sales --on ulm',
   );

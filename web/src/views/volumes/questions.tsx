@@ -45,15 +45,12 @@ interface QuestionsProps {
 export function DataQuestions({ jobs, questions }: QuestionsProps) {
   const { data, isRunning } = jobs;
   const [outcome, setOutcome] = useState('');
-  const decision = { child: data.child, onDecided: setOutcome };
+  const delay = isOffline(data) ? ', which applies this when it reconnects' : '';
+  const decision = { child: data.child, onDecided: (text: string) => setOutcome(text + delay) };
   return (
     <>
       <div class="data-status" role="status">
-        {outcome && (
-          <Notice health="good" title={outcome}>
-            {isOffline(data) && `${data.child} applies this when it reconnects.`}
-          </Notice>
-        )}
+        {outcome && <Notice health="good" title={outcome} />}
       </div>
       {questions.length > 0 && !isRunning && (
         <Notice health="bad" title={`${data.name} on ${data.child} is waiting for its data`}>
