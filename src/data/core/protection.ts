@@ -13,12 +13,12 @@ import {
   listedVolumesOf,
   possibleVolumesOf,
 } from '../../core/model/spec/volume.ts';
-import type { DataProtection } from '../../core/model/views/views.ts';
+import type { BackupPolicyView, DataProtection } from '../../core/model/views/views.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from './application-data.ts';
-import { backupOrderAt } from './backup-orders.ts';
-import { findExemption, isChosen } from './backup-settings.ts';
+import { backupOrderAt, findTimeZone } from './backup-orders.ts';
+import { findExemption, isChosen, policyOf } from './backup-settings.ts';
 import { correctedBackupOf } from './backup-status.ts';
 import { type DataRecord, pathOfNode } from './data-table.ts';
 import { ownerOfService } from './volumes.ts';
@@ -85,9 +85,11 @@ export function worstProtectionOf(all: readonly DataProtection[]): DataProtectio
 
 /** The services that mount each volume in any of their versions. */
 export class DataUsers {
+  readonly #state: OrchestratorState;
   readonly #users = new Map<string, { application: string; services: Set<ServiceRecord> }>();
 
   constructor(state: OrchestratorState) {
+    this.#state = state;
     for (const service of state.services.values()) {
       const owner = ownerOfService(service);
       for (const spec of service.deleting ? [] : service.specs.values())
@@ -105,8 +107,32 @@ export class DataUsers {
   }
 
   ordersFor(record: DataRecord): BackupOrder[] {
-    const site = regionOfSite(pathOfNode(record));
+    const site = this.#siteOf(record);
     const services = this.#users.get(record.name)?.services ?? [];
     return [...services].map((service) => backupOrderAt(service, site));
+  }
+
+  /** The declared policy, or undefined if no service asks for a backup of the data. */
+  policyFor(record: DataRecord): BackupPolicyView | undefined {
+    const orders = this.ordersFor(record).filter((order) => !findExemption(order, record));
+    if (orders.length === 0) return undefined;
+    const siteZone = findTimeZone(this.#state, this.#siteOf(record));
+    const { copyTo, isDefault, keep, restoreMaxAgeMs, schedules } = policyOf(
+      orders.map((order) => ({ ...order, timeZone: order.timeZone ?? siteZone })),
+    );
+    const { snapshot, verify } = schedules;
+    return {
+      schedules: { snapshot: [...snapshot], verify: [...verify] },
+      keep,
+      copyTo,
+      isDefault,
+      ...(restoreMaxAgeMs !== undefined && { restoreMaxAgeMs }),
+    };
+  }
+
+  /** A cluster names the node only once it reports a backup. */
+  #siteOf(record: DataRecord): string {
+    const isCluster = this.#state.children.get(record.child)?.record.kind === 'cluster';
+    return isCluster && !record.node ? record.child : regionOfSite(pathOfNode(record));
   }
 }

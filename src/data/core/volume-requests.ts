@@ -128,6 +128,7 @@ export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeVi
     const { child, createdAtMs, name } = record;
     const [instance = null, ...otherInstances] = takeUsers(state, record, listed);
     const application = users.applicationOf(record);
+    const policy = users.policyFor(record);
     const protections = state.volumes
       .at(record.owner, child)
       .filter((one) => one.name === name)
@@ -139,6 +140,7 @@ export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeVi
       ...(otherInstances.length > 0 && { otherInstances }),
       createdAtMs,
       ...(application !== undefined && { application }),
+      ...(policy && { policy }),
       protection: worstProtectionOf(protections),
       ...describeData(state, record),
     };
