@@ -64,6 +64,7 @@ import { readingRoutes } from './routes/readings.ts';
 import { replicaRoutes } from './routes/replicas.ts';
 import { resourceRoutes } from './routes/resources.ts';
 import { serviceRoutes } from './routes/services.ts';
+import { settingRoutes } from './routes/settings.ts';
 import { systemRoutes } from './routes/system.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 import { watchRoutes } from './routes/watching.ts';
@@ -203,6 +204,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   applicationRoutes(routes);
   resolveRoute(routes);
   applyRoutes(routes);
+  settingRoutes(routes);
   instanceRoutes(routes, context);
   rebalanceRoute(routes);
   readingRoutes(routes);

@@ -6,6 +6,7 @@
 
 import type { Duplex, Readable } from 'node:stream';
 import type { ChangeQuery, PreviewedChange } from '../changes/core/change.ts';
+import type { CurrentDeclaration } from '../changes/core/keys.ts';
 import type { Identity, Principal, Scope, SenderRights } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -44,6 +45,7 @@ import type {
 } from '../core/model/views/views.ts';
 import type { NodeCallOptions } from '../io/node-client.ts';
 import type { LogQuery } from '../ports/runtime.ts';
+import type { SiteSettings } from '../services/values/core/schema.ts';
 
 export interface Backend {
   status(): StatusView;
@@ -54,6 +56,10 @@ export interface Backend {
    * its result. Throws `unavailable` if this replica lacks the key.
    */
   seal(kind: ResourceKind, declaration: Declaration): Declaration;
+  /** A resource as its manifest declared it. The result may contain secrets, so never show it. */
+  unseal(kind: ResourceKind, name: string): CurrentDeclaration;
+  /** The values and secrets that each of these sites gets. */
+  siteSettings(paths: readonly string[]): SiteSettings;
   /**
    * Returns the declared spec in the form that users may see, for comparison with the current view.
    */

@@ -142,6 +142,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('../services/rollouts/cli/start.ts'),
   },
   {
+    name: 'set',
+    group: 'Change:',
+    summary: 'set or remove one value of a site, config or secret',
+    load: () => import('../changes/cli/set.ts'),
+  },
+  {
     name: 'scale',
     group: 'Change:',
     summary: 'change the number of instances of a service',

@@ -44,7 +44,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   wait: APPLY,
   update: APPLY,
   edit: 'tendril get service NAME -o yaml > FILE, change it, then tendril apply -f FILE',
-  set: 'change the file of the service, then tendril apply -f FILE',
   label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
   validate: PREVIEW,
   'secret create': 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',

@@ -217,6 +217,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     traces: '#/traces',
     events: '#/events',
     alerts: '#/alerts',
+    settings: '#/settings',
     configs: '#/configs',
     secrets: '#/secrets',
     users: '#/users',

@@ -42,6 +42,7 @@ import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import { type ChildCall, callChild } from '../../io/node-client.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
+import { visibleSettings } from '../../services/values/core/site-inputs.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
@@ -214,6 +215,14 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   seal(kind: ResourceKind, declaration: Declaration) {
     return this.#writing(kind, declaration.name).seal(kind, declaration);
+  }
+
+  unseal(kind: ResourceKind, name: string) {
+    return this.#writing(kind, name).unseal(kind, name);
+  }
+
+  siteSettings(paths: readonly string[]) {
+    return visibleSettings(this.#with('nodes.read').siteSettings(paths), this.principal);
   }
 
   preview(kind: ResourceKind, declaration: Declaration) {

@@ -1,6 +1,7 @@
 /** Applies several resources, or none if one of them is refused. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { kindOf, ResourceFile } from '../../changes/api/resource-file.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
@@ -15,7 +16,12 @@ import { formatPath, validate } from '../../core/model/validation.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import { acceptFiles } from '../apply-body.ts';
 import { type Api, idempotencyKey } from '../context.ts';
-import { applyBodySchema, applyQuerySchema, applyResponseSchema } from '../schemas.ts';
+import {
+  type ApplyResponse,
+  applyBodySchema,
+  applyQuerySchema,
+  applyResponseSchema,
+} from '../schemas.ts';
 
 export function applyRoutes(api: Api): void {
   void api.register((scope: Api, _options, done) => {
@@ -47,25 +53,35 @@ function applyRoute(api: Api): void {
         errors: ['invalid_manifest', 'unknown_kind', 'needs_consent', 'changed_since_preview'],
       },
     },
-    async (request) => {
-      const { backend, query } = request;
-      const written = readResources(request.body.resources);
-      const resources = await admit(backend, written);
-      await nextTurn(); // completing and applying a project for many sites each take a while
-      const file = new ResourceFile(backend, inOrder(resources), written);
-      const response = query.dryRun
-        ? await file.preview()
-        : await file.apply(query.basis, idempotencyKey(request));
-      // The status is 200 even if a resource is refused, so the trace needs the error code.
-      const code = response.items.find(({ error }) => error)?.error?.code;
-      if (request.trace && code) request.trace.error = code;
-      const byName = new Map(response.items.map((one) => [`${one.kind}/${one.name}`, one]));
-      const items = resources.flatMap(
-        (one) => byName.get(`${one.kind}/${one.metadata.name}`) ?? [],
-      );
-      return { ...response, items };
-    },
+    (request) =>
+      applyManifests(request, request.body.resources, {
+        ...request.query,
+        key: idempotencyKey(request),
+      }),
   );
+}
+
+interface ApplyTerms extends z.output<typeof applyQuerySchema> {
+  readonly key: string | undefined;
+}
+
+/** Parses and checks the manifests, and previews or applies them as one change. */
+export async function applyManifests(
+  { backend, trace }: FastifyRequest,
+  inputs: readonly unknown[],
+  { basis, dryRun, key }: ApplyTerms,
+): Promise<ApplyResponse> {
+  const written = readResources(inputs);
+  const resources = await admit(backend, written);
+  await nextTurn(); // completing and applying a project for many sites each take a while
+  const file = new ResourceFile(backend, inOrder(resources), written);
+  const response = dryRun ? await file.preview() : await file.apply(basis, key);
+  // The status is 200 even if a resource is refused, so the trace needs the error code.
+  const code = response.items.find(({ error }) => error)?.error?.code;
+  if (trace && code) trace.error = code;
+  const byName = new Map(response.items.map((one) => [`${one.kind}/${one.name}`, one]));
+  const items = resources.flatMap((one) => byName.get(`${one.kind}/${one.metadata.name}`) ?? []);
+  return { ...response, items };
 }
 
 /** Parses and completes the manifests. Throws unless the user may apply all of them. */

@@ -13,10 +13,15 @@ const config = { permission: 'audit.read' } as const;
 const LISTED = 50;
 
 const text = z.optional(boundedString(limits.auditTextLength));
+const integer = z.optional(integerText(Number.MAX_SAFE_INTEGER));
 const auditQuerySchema = z.strictObject({
   limit: z.optional(integerText(limits.auditPage)),
-  after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
-  withinMs: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
+  after: integer,
+  before: integer,
+  withinMs: integer,
+  /** The period in milliseconds since 1970, without its end. */
+  sinceMs: integer,
+  untilMs: integer,
   user: text,
   action: text,
   subject: text,
@@ -37,7 +42,7 @@ export function auditRoutes(api: Api, { clock }: RouteContext): void {
       config,
     },
     ({ backend, query: { limit = LISTED, withinMs, ...filter } }) => {
-      const sinceMs = withinMs === undefined ? undefined : clock.nowMs() - withinMs;
+      const sinceMs = Math.max(filter.sinceMs ?? 0, clock.nowMs() - (withinMs ?? Infinity));
       return { items: backend.audit.list({ ...filter, limit, sinceMs }) };
     },
   );

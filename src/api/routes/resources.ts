@@ -32,7 +32,7 @@ export function resourceRoutes(api: Api, context: RouteContext): void {
   }
 }
 
-function paramsOf({ nameSchema }: ResourceKind, usual: z.ZodMiniType<{ name: string }>) {
+export function paramsOf({ nameSchema }: ResourceKind, usual: z.ZodMiniType<{ name: string }>) {
   return nameSchema ? z.strictObject({ name: nameSchema }) : usual;
 }
 

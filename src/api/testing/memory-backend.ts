@@ -3,6 +3,7 @@
 import type { Duplex, Readable } from 'node:stream';
 import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
 import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
+import { type CurrentDeclaration, readDeclaration } from '../../changes/core/keys.ts';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
@@ -56,6 +57,8 @@ import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import type { SiteView } from '../../services/sites/core/schema.ts';
+import type { SiteSettings } from '../../services/values/core/schema.ts';
+import { settingsOfSites } from '../../services/values/core/site-inputs.ts';
 import type { Backend } from '../backend.ts';
 
 type Outcome = Result<RequestOutcome, RequestRefusal>;
@@ -142,6 +145,14 @@ export class MemoryBackend implements Backend {
 
   seal(kind: ResourceKind, declaration: Declaration): Declaration {
     return kind.seal ? kind.seal(declaration, READABLE) : declaration;
+  }
+
+  unseal(kind: ResourceKind, name: string): CurrentDeclaration {
+    return readDeclaration(this.#core.state, kind, name, () => READABLE);
+  }
+
+  siteSettings(paths: readonly string[]): SiteSettings {
+    return settingsOfSites(this.#core.state, paths);
   }
 
   preview(kind: ResourceKind, declaration: Declaration): unknown {

@@ -147,18 +147,20 @@ function row(route: string, allowed: RouteCase['allowed'], parts: RowParts = {})
   return { route, allowed, request };
 }
 
-function kindRows({ kind, plural }: (typeof KINDS)[number]): RouteCase[] {
+function kindRows({ keysField, kind, plural }: (typeof KINDS)[number]): RouteCase[] {
   const known = KIND_CASES[kind];
   if (!known) return [];
   const body = (subject: Subject) => manifestOf(kind, subject);
   const name = (subject: Subject) => body(subject).metadata.name;
   const readName = kind === 'Namespace' ? ({ namespace }: Subject) => namespace : name;
+  const keys = { keys: { KEY: 'value' } };
   const resources = (subject: Subject) => ({ resources: [body(subject)] });
   return [
     row(`GET /v1/${plural}`, known.read),
     row(`GET /v1/${plural}/:name`, known.read, { name: readName }),
     row('POST /v1/apply', known.write, { query: 'dryRun=true', body: resources }),
     row(`PUT /v1/${plural}/:name`, known.write, { name, body }),
+    ...(keysField ? [row(`POST /v1/${plural}/:name/keys`, known.write, { name, body: keys })] : []),
     row(`DELETE /v1/${plural}/:name`, known.remove ?? known.write, { name }),
   ];
 }
@@ -198,6 +200,7 @@ const WORK_ROWS = [
   row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),
   row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),
   row('POST /v1/gitsources/:name/sync', WRITERS, { ...service, body: {} }),
+  row('GET /v1/site-settings', [...READERS, 'provider']),
   row('GET /v1/encryption-key', READERS),
   row('GET /v1/certificates', READERS),
   row('POST /v1/certificates/:host/renew', ADMIN, { name: 'shop.example.org', body: {} }),

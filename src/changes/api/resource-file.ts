@@ -1,5 +1,6 @@
 /** The resources of one request, as one change that is previewed or applied. */
 import { seesEnvironment } from '../../api/access/environments.ts';
+import { scopeOfResource } from '../../api/access/needs.ts';
 import type { UserBackend } from '../../api/access/user-backend.ts';
 import { errorBody, refusalError } from '../../api/errors.ts';
 import type { ApplyResponse, ApplyResult } from '../../api/schemas.ts';
@@ -144,8 +145,10 @@ export class ResourceFile {
     return kind.compareMembers(backend.resource(kind, name)?.spec, shown);
   }
 
+  /** A user who may only write the resource learns its effect, but not its contents. */
   #compare(resource: Resource): Partial<ApplyResult> {
     const [kind, { labels, name }] = [kindOf(resource), resource.metadata];
+    if (!this.#backend.may(kind.permissions.read, scopeOfResource(kind, name))) return {};
     const view = this.#backend.resource(kind, name);
     // A deleted service stays visible until its last instance has stopped, and a site that has
     // joined is visible before it is declared.

@@ -2,9 +2,9 @@
 import { list } from '../../api/schemas.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
+import type { BindingDeclaration } from '../../core/kinds/role-binding/grants.ts';
 import { roleBindingKind } from '../../core/kinds/role-binding/kind.ts';
 import {
-  type RoleBindingSpec,
   type RoleBindingView,
   roleBindingViewSchema,
 } from '../../core/kinds/role-binding/schema.ts';
@@ -49,7 +49,3 @@ export class UserClient {
     });
   }
 }
-
-type BindingDeclaration = Pick<RoleBindingView, 'labels' | 'name'> & {
-  readonly spec: RoleBindingSpec;
-};

@@ -1,7 +1,7 @@
 /** `tendril apply -f FILE` */
 
 import type { Command } from 'commander';
-import type { ApplyResult } from '../../api/schemas.ts';
+import type { ApplyResponse, ApplyResult } from '../../api/schemas.ts';
 import { showEffects, showHarms } from '../../changes/cli/show-preview.ts';
 import type { ChangePreview } from '../../changes/core/schema.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
@@ -29,7 +29,7 @@ import { formatJson } from '../output/json.ts';
 import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 
-interface ApplyFlags extends UpdateWaitFlags, PreparationFlags, NowFlag {
+export interface ApplyFlags extends UpdateWaitFlags, PreparationFlags, NowFlag {
   readonly output: 'text' | 'json' | 'name';
   readonly commit?: string;
   readonly basis?: string;
@@ -84,21 +84,23 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
+/** `send` replaces the request, for a change that has no manifests. */
 export async function applyAndWait(
   context: HookContext,
   manifests: readonly Manifest[],
   flags: ApplyFlags,
+  send?: () => Promise<ApplyResponse>,
 ): Promise<void> {
   const { client, shell } = context;
   const resources = manifests.map((manifest) => manifest.resource);
   const hooked = flags.dryRun ? [] : await withHooks(manifests);
-  let apply = () =>
-    applyAll(client, resources, { dryRun: flags.dryRun === true, basis: flags.basis });
+  const options = { dryRun: flags.dryRun === true, basis: flags.basis };
+  let apply = () => applyAll(client, resources, options);
   for (const { hooks, own } of hooked) {
     const inner = apply;
     apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
   }
-  const { items: results, preview, services = [] } = await apply();
+  const { items: results, preview, services = [] } = await (send ?? apply)();
   report(shell, results, preview, flags);
   refuse(results, manifests);
   if (flags.dryRun) return;
@@ -205,7 +207,7 @@ function withHooks(manifests: readonly Manifest[]) {
 function report(
   shell: Shell,
   results: readonly ApplyResult[],
-  preview: ChangePreview,
+  preview: ChangePreview | undefined,
   { output, dryRun }: ApplyFlags,
 ): void {
   if (output === 'json') {
@@ -226,6 +228,7 @@ function report(
     if (result.warning)
       shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(result.warning)}\n`);
   }
+  if (!preview) return;
   if (output === 'text') showEffects(shell, preview);
   showHarms(shell, preview);
 }

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { describeBinding } from '../../core/access/describe-binding.ts';
 import { formatDuration } from '../../core/base/duration.ts';
+import type { RoleInScope } from '../../core/kinds/role-binding/grants.ts';
 import { userKind } from '../../core/kinds/user/kind.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { UserClient } from '../api/user-client.ts';
@@ -13,7 +14,7 @@ import { nameOf } from '../kinds.ts';
 import { addExamples, addOutputOption, durationOption } from '../options.ts';
 import { formatTime } from '../output/age.ts';
 import { formatJson } from '../output/json.ts';
-import { grantRole, type RoleInScope, revokeRole } from '../role-bindings.ts';
+import { grantRole, revokeRole } from '../role-bindings.ts';
 import type { Shell } from '../shell.ts';
 import { type GetFlags, show } from './get.ts';
 

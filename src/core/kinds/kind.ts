@@ -123,6 +123,10 @@ export interface ResourceKind<
    * only if `Stored` differs from `Spec`.
    */
   seal?(declaration: Declaration<Spec>, cipher: SecretCipher): Declaration<Stored>;
+  /** The inverse of `seal`. Needed only if the kind also has `keysField`. */
+  unseal?(spec: Stored, cipher: SecretCipher): Spec;
+  /** The field of the spec whose keys can be set and removed one at a time, if it has one. */
+  readonly keysField?: 'data' | 'values';
   /**
    * Returns the protocol version that this spec requires. Needed only if some specs require a later
    * version than `since`.

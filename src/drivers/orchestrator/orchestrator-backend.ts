@@ -2,6 +2,7 @@
 
 import type { Duplex, Readable } from 'node:stream';
 import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
+import { type CurrentDeclaration, readDeclaration } from '../../changes/core/keys.ts';
 import { ChangeChecker } from '../../changes/node/change-checker.ts';
 import type { Identity, Principal, SenderRights } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
@@ -18,6 +19,7 @@ import type {
   RequestRefusal,
   RevocationRequest,
 } from '../../core/model/requests.ts';
+import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
 import type { AuditFilter, RecordedAction, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
@@ -49,6 +51,8 @@ import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
 import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';
+import type { SiteSettings } from '../../services/values/core/schema.ts';
+import { settingsOfSites } from '../../services/values/core/site-inputs.ts';
 import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
 import {
   InstanceOutputs,
@@ -128,11 +132,22 @@ export class OrchestratorBackend {
   }
 
   seal(kind: ResourceKind, declaration: Declaration): Declaration {
-    if (!kind.seal) return declaration;
+    return kind.seal ? kind.seal(declaration, this.#cipher()) : declaration;
+  }
+
+  unseal(kind: ResourceKind, name: string): CurrentDeclaration {
+    return readDeclaration(this.#state, kind, name, () => this.#cipher());
+  }
+
+  siteSettings(paths: readonly string[]): SiteSettings {
+    return settingsOfSites(this.#state, paths);
+  }
+
+  #cipher(): SecretCipher {
     const cipher = this.#components.cipher();
     if (cipher === null)
       throw new CodedError('unavailable', 'this replica cannot seal secrets yet');
-    return kind.seal(declaration, cipher);
+    return cipher;
   }
 
   preview(kind: ResourceKind, declaration: Declaration): unknown {

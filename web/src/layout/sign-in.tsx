@@ -1,14 +1,23 @@
 /** The sign-in page, which asks for a token or for a new link from `tendril dashboard`. */
 import { useState } from 'preact/hooks';
 import { isProxied, signIn, signInError } from '../api/session.ts';
-import { ErrorNotice } from '../components/states.tsx';
+import { ErrorNotice, Notice } from '../components/states.tsx';
 
 export function SignIn() {
   return (
     <main class="sign-in">
       <span class="logo" />
       <h1>Sign in to Tendril</h1>
-      <ErrorNotice error={signInError.value} />
+      {signInError.value?.code === 'unauthenticated' && !isProxied.value ? (
+        // The API's hint for this error is about the flags of the command line.
+        <div role="alert">
+          <Notice health="bad" title="This is not a complete token">
+            Copy it again, from <code>tdl1.</code> to its last character.
+          </Notice>
+        </div>
+      ) : (
+        <ErrorNotice error={signInError.value} />
+      )}
       {isProxied.value ? (
         <p>
           Run <code>tendril dashboard</code> and open the link that it prints.

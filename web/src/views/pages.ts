@@ -10,6 +10,7 @@ export { AlertList } from './alerts/alert-list.tsx';
 export { ApplicationList } from './applications/application-list.tsx';
 export { ApplicationPage } from './applications/application-page.tsx';
 export { ConfigList, SecretList } from './contents/content-lists.tsx';
+export { SettingsPage } from './contents/settings-page.tsx';
 export { DecisionList } from './decisions/decision-list.tsx';
 export { DecisionPage } from './decisions/decision-page.tsx';
 export { EventList } from './events/event-list.tsx';

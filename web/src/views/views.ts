@@ -89,6 +89,12 @@ const BY_ADDRESS: Readonly<Record<string, DashboardView>> = {
     menu: { group: 'Inspect', icon: 'events' },
     List: lazyPage((pages) => pages.EventList),
   },
+  settings: {
+    title: 'Site settings',
+    menu: { group: 'Manage', icon: 'sites' },
+    needs: ['nodes.read'],
+    List: lazyPage((pages) => pages.SettingsPage),
+  },
   configs: {
     title: 'Configs',
     menu: { group: 'Manage', icon: 'configs' },

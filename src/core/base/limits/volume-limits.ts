@@ -28,6 +28,8 @@ export const volumeLimits = {
    * size of the response.
    */
   consentDetails: 50,
+  /** Attempts to change keys of a resource that others keep changing. Protects the log. */
+  keyChangeAttempts: 20,
   /**
    * Subfolders that a node searches to find out whether a host folder contains any file. Protects
    * its disk.

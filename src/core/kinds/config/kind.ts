@@ -18,6 +18,7 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
   schema: configSchema,
   viewSchema: configViewSchema,
   columns: configColumns,
+  keysField: 'data',
   applyRequest: ({ name, labels, spec }) => ({
     type: 'applyResource',
     kind: 'Config',

@@ -15,7 +15,7 @@ import {
   secretSchema,
   secretViewSchema,
 } from './schema.ts';
-import { scopeOfSecret, sealSecret } from './seal.ts';
+import { scopeOfSecret, sealSecret, unsealSecret } from './seal.ts';
 
 export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> = {
   kind: 'Secret',
@@ -34,6 +34,8 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
     labels,
     spec: sealSecret(name, spec, cipher),
   }),
+  unseal: unsealSecret,
+  keysField: 'data',
   applyRequest: ({ name, labels, spec }) => ({
     type: 'applyResource',
     kind: 'Secret',

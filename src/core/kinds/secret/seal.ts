@@ -26,6 +26,11 @@ export function sealSecret(
   };
 }
 
+export function unsealSecret(spec: SealedSecretSpec, cipher: SecretCipher): SecretSpec {
+  const [data]: [SecretSpec['data']] = JSON.parse(cipher.open(spec.text));
+  return { ...scopeOfSecret(spec), data };
+}
+
 /** The fields that say which nodes and sites get the secret. */
 export function scopeOfSecret(spec: SealedSecretSpec): Omit<SecretSpec, 'data'> {
   const { digest: _, digests: __, text: ___, ...scope } = spec;

@@ -72,7 +72,11 @@ export interface AuditFilter {
   readonly limit: number;
   /** Selects the records after this number instead of the newest ones. */
   readonly after?: number | undefined;
+  /** Selects only records with a lower number. */
+  readonly before?: number | undefined;
   readonly sinceMs?: number | undefined;
+  /** Selects only records from before this time. */
+  readonly untilMs?: number | undefined;
   /** The name of the sender, or the id of the token. */
   readonly user?: string | undefined;
   readonly action?: string | undefined;

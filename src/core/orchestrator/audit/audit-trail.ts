@@ -203,13 +203,16 @@ function findProblem({ chains, count }: StoredAudit, epoch: string, hash: Hash):
 
 function matches(record: AuditRecord, filter: AuditFilter): boolean {
   const { action, after = 0, namespace, sinceMs = 0, subject, user } = filter;
+  const { before = Infinity, untilMs = Infinity } = filter;
   const isOneOf = (wanted: string | undefined, ...values: readonly unknown[]) =>
     wanted === undefined || values.includes(wanted);
   const { name, token } = record.sender;
   const relative = namespace && relativeSubject(record.subject);
   return (
     record.number > after &&
+    record.number < before &&
     record.atMs >= sinceMs &&
+    record.atMs < untilMs &&
     isOneOf(user, name, name.split(' ', 1)[0], token) &&
     isOneOf(action, record.action) &&
     isOneOf(subject, record.subject, relative, record.subject.split('/', 1)[0]) &&

@@ -17,7 +17,7 @@ export function register(program: Command, shell: Shell): void {
   const secret = program
     .command('secret')
     .description(
-      'Encrypts values for secrets. To create a secret, apply a Secret (docs/how-to/secrets.md).',
+      'Encrypts values for secrets. To create or change a secret, apply a Secret or use `tendril set` (docs/how-to/secrets.md).',
     );
   const encrypt = secret
     .command('encrypt')

@@ -19,6 +19,7 @@ export const siteKind: ResourceKind<SiteSpec, SiteView> = {
   nameSchema: sitePathSchema,
   viewSchema: siteViewSchema,
   columns: siteColumns,
+  keysField: 'values',
   applyRequest: ({ labels, name, spec }) => ({
     type: 'applyResource',
     kind: SITE_KIND,

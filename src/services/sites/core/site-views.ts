@@ -23,6 +23,7 @@ import {
   findSkippedServices,
   inputsOfSite,
   type SkippedServices,
+  seesSiteValues,
 } from '../../values/core/site-inputs.ts';
 import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
@@ -170,7 +171,7 @@ function serviceAtSite(service: OverviewService, depth: number): SiteServiceView
  * only what was declared here, because a site's own `shop` is another namespace than ours.
  */
 export function visibleSite(site: SiteView, principal: Principal): SiteView {
-  const seesValues = isAllowed(principal, 'configs.read') || isAllowed(principal, 'system.write');
+  const seesValues = seesSiteValues(principal);
   const seesServices = isAllowed(principal, 'services.read');
   const seesTasks = isAllowed(principal, 'tasks.read');
   if (seesValues && seesServices && seesTasks && isAllowed(principal, 'secrets.read')) return site;

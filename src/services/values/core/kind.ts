@@ -28,6 +28,7 @@ export const valueSetKind: ResourceKind<ValueSetSpec, ValueSetView> = {
     { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
     { head: 'CHANGED', value: ({ updatedAtMs }) => ({ sinceMs: updatedAtMs }) },
   ],
+  keysField: 'values',
   applyRequest: ({ labels, name, spec }) => ({ type: 'applyResource', kind, name, labels, spec }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind, name }),
   views: ({ state }) => state.resourcesOf(kind).map(valueSetView),

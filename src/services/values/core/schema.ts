@@ -29,3 +29,24 @@ export const valueSetViewSchema = z.strictObject({
   spec: valueSetSpecSchema,
 });
 export type ValueSetView = z.output<typeof valueSetViewSchema>;
+
+const siteSettingSchema = z.strictObject({
+  /** The key of a value, or the name under which services use a secret. */
+  name: z.string(),
+  /** The resource that declares it, such as `valueset/defaults`. */
+  source: z.string(),
+  /** In words, which sites that resource is for. */
+  sites: z.string(),
+  /** The sites that get it, because they have no more specific declaration. */
+  at: z.array(z.string()),
+  /** Only for a value. */
+  value: z.optional(z.string()),
+  /** Only for a secret, whose values are never shown. */
+  keys: z.optional(z.array(z.string())),
+  /** The application to which the secret belongs. */
+  application: z.optional(z.string()),
+});
+export type SiteSetting = z.output<typeof siteSettingSchema>;
+
+export const siteSettingsSchema = z.strictObject({ items: z.array(siteSettingSchema) });
+export type SiteSettings = z.output<typeof siteSettingsSchema>;

@@ -12,13 +12,14 @@ import { revokeToken } from '../../actions/actions.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import { Page } from '../../components/page.tsx';
 import { PolledTable } from '../../components/polled-table.tsx';
-import { Empty } from '../../components/states.tsx';
+import { Empty, Notice } from '../../components/states.tsx';
 import type { TableColumn } from '../../components/table.tsx';
 import { nowMs } from '../../state/clock.ts';
 import { may, user } from '../../state/user.ts';
+import { CreateTokenButton } from './create-token.tsx';
 
 const COLUMNS: readonly TableColumn<TokenView>[] = [
-  { title: 'Token', value: ({ id }) => id },
+  { title: 'Token', wraps: true, value: ({ id }) => (isOwn(id) ? `${id} (this session)` : id) },
   { title: 'For', wraps: true, value: describeHolder },
   { title: 'Issuer', wraps: true, value: describeIssuer, isOptional: true },
   {
@@ -53,14 +54,24 @@ const COLUMNS: readonly TableColumn<TokenView>[] = [
             when the site reconnects. So do the tokens that were created with it. Machines that have
             joined with them remain members.
           </p>
-          <Consequences id={token.id} />
+          {isOwn(token.id) && (
+            <Notice health="warning" title="You are signed in with this token">
+              Revoking it signs you out.
+            </Notice>
+          )}
+          <Consequences path={revokeToken(token.id).path} />
         </ActionButton>
       ),
   },
 ];
 
-function Consequences({ id }: { readonly id: string }) {
-  const { value } = usePolling<RevocationResponse>(`${revokeToken(id).path}/revocation`);
+function isOwn(id: string): boolean {
+  return user.value?.token?.id === id;
+}
+
+/** What else ends with the token or user at `path`. */
+export function Consequences({ path }: { readonly path: string }) {
+  const { value } = usePolling<RevocationResponse>(`${path}/revocation`);
   const facts = value?.revocation;
   if (!facts) return null;
   return (
@@ -92,18 +103,14 @@ function describeExpiry({ expiresAtMs }: TokenView): string {
 
 export function TokenList() {
   return (
-    <Page title="Tokens">
+    <Page title="Tokens" actions={<CreateTokenButton />}>
       <PolledTable
         label="tokens"
         path="/v1/tokens"
         columns={COLUMNS}
         keyOf={({ id }) => id}
         isPaged
-        empty={
-          <Empty title="No tokens">
-            Create one with <code>tendril token create</code>.
-          </Empty>
-        }
+        empty={<Empty title="No tokens" />}
       />
     </Page>
   );

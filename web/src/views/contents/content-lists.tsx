@@ -2,6 +2,7 @@
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import type { ConfigView } from '../../../../src/core/kinds/config/schema.ts';
 import type { SecretView } from '../../../../src/core/kinds/secret/schema.ts';
+import { applicationIn } from '../../../../src/core/model/spec/membership.ts';
 import { describeSites } from '../../../../src/services/values/core/describe-sites.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { ageColumn } from '../../components/columns.tsx';
@@ -11,18 +12,20 @@ import { Empty } from '../../components/states.tsx';
 import type { TableColumn } from '../../components/table.tsx';
 import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
+import { KeyDialog } from './key-dialog.tsx';
+import { KeyList } from './key-list.tsx';
 
 type Content = ConfigView | SecretView;
 
 const nameColumn = (title: string): TableColumn<Content> => ({ title, value: ({ name }) => name });
 
 const COLUMNS: readonly TableColumn<Content>[] = [
-  { title: 'Keys', wraps: true, value: ({ spec }) => Object.keys(spec.data).join(', ') },
   {
     title: 'Used by',
     wraps: true,
     value: ({ usedBy }) => usedBy.join(', '),
     cell: ({ usedBy }) => usedBy.map((user, at) => [at > 0 && ', ', linkToUser(user)]),
+    isOptional: true,
   },
   {
     title: 'Delivered to',
@@ -30,11 +33,30 @@ const COLUMNS: readonly TableColumn<Content>[] = [
     value: ({ progress }) => describeDelivery(progress),
     isOptional: true,
   },
-  { ...ageColumn(({ updatedAtMs }) => updatedAtMs), title: 'Changed', width: '6rem' },
+  {
+    ...ageColumn(({ updatedAtMs }) => updatedAtMs),
+    title: 'Changed',
+    width: '6rem',
+    isOptional: true,
+  },
 ];
+
+function keysColumn(kind: 'config' | 'secret'): TableColumn<Content> {
+  return {
+    title: 'Keys',
+    wraps: true,
+    value: ({ spec }) => Object.keys(spec.data).join(', '),
+    cell: ({ labels, name, spec }) => (
+      <KeyList target={{ kind, name, application: applicationIn(labels) }} values={spec.data} />
+    ),
+  };
+}
+
+const CONFIG_COLUMNS = [nameColumn('Config'), keysColumn('config'), ...COLUMNS];
 
 const SECRET_COLUMNS: readonly TableColumn<SecretView>[] = [
   nameColumn('Secret'),
+  keysColumn('secret'),
   { title: 'Sites', value: ({ spec }) => describeSites(spec), isOptional: true },
   ...COLUMNS,
 ];
@@ -65,7 +87,7 @@ export function ConfigList() {
         label="configs"
         path="/v1/configs"
         select={selectChosen}
-        columns={[nameColumn('Config'), ...COLUMNS]}
+        columns={CONFIG_COLUMNS}
         keyOf={({ name }) => name}
         empty={
           <Empty title="No configs">
@@ -73,6 +95,7 @@ export function ConfigList() {
           </Empty>
         }
       />
+      <KeyDialog />
     </Page>
   );
 }
@@ -92,6 +115,7 @@ export function SecretList() {
           </Empty>
         }
       />
+      <KeyDialog />
     </Page>
   );
 }

@@ -32,7 +32,7 @@ interface SiteProps {
 
 export function SitePage({ name }: { readonly name: string }) {
   const site = findSite(name);
-  // Lists have neither the inputs nor the pins.
+  // Lists have no pins.
   const details = usePolling<SiteView>(site ? `/v1/sites/${encodeURIComponent(name)}` : null).value;
   if (!site) return <Missing noun="site" name={name} view="sites" />;
   const hasJoined = site.state !== 'never-connected';
@@ -75,7 +75,7 @@ export function SitePage({ name }: { readonly name: string }) {
             <Nodes site={site} />
           </Section>
         )}
-        <SiteValues inputs={details?.inputs} />
+        <SiteValues site={name} />
       </Columns>
       {may('system.read') && (
         <Section title="Events">

@@ -1,45 +1,32 @@
-/** The values and secrets that a site gets, and the resource that each one comes from. */
-import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
+/** The values and secrets of one site, on its page. */
 import { Section } from '../../components/page.tsx';
-import { Empty } from '../../components/states.tsx';
-import { Table, type TableColumn } from '../../components/table.tsx';
+import { Empty, ErrorNotice } from '../../components/states.tsx';
+import { Table } from '../../components/table.tsx';
+import { findSite } from '../../state/places.ts';
+import { KeyDialog } from '../contents/key-dialog.tsx';
+import { EditButton } from '../contents/key-list.tsx';
+import { siteTarget } from '../contents/setting-rows.ts';
+import { keyOfRow, SETTING_COLUMNS, useSettingRows } from '../contents/setting-table.tsx';
 
-/** A secret has no `value`. */
-type InputRow = NonNullable<SiteView['inputs']>['secrets'][number] & { readonly value?: string };
-
-const COLUMNS: readonly TableColumn<InputRow>[] = [
-  { title: 'Name', width: '28%', value: ({ name }) => name },
-  {
-    title: 'Value',
-    value: ({ value }) => value ?? '',
-    cell: ({ value }) => value ?? <span class="muted">secret</span>,
-    wraps: true,
-  },
-  {
-    title: 'From',
-    width: '40%',
-    wraps: true,
-    value: ({ source }) => source,
-    cell: ({ source, sites }) => (
-      <>
-        {source} {!source.startsWith('site/') && <span class="muted">({sites})</span>}
-      </>
-    ),
-  },
-];
-
-export function SiteValues({ inputs }: Pick<SiteView, 'inputs'>) {
-  // The orchestrator omits the inputs if the user may not read them.
-  if (!inputs) return null;
+export function SiteValues({ site }: { readonly site: string }) {
+  const { error, rows } = useSettingRows(site);
+  const targets = [siteTarget(site, findSite(site)?.isDeclared ?? false)];
   return (
-    <Section title="Values and secrets">
-      <Table<InputRow>
-        label="values"
-        rows={[...inputs.values, ...inputs.secrets]}
-        columns={COLUMNS}
-        keyOf={({ name, source }) => `${source} ${name}`}
-        empty={<Empty title="No values or secrets for this site" />}
-      />
+    <Section
+      title="Values and secrets"
+      actions={<EditButton edit={{ targets }} label="Add a value" />}
+    >
+      <ErrorNotice error={error} />
+      {rows && (
+        <Table
+          label="values"
+          rows={rows}
+          columns={SETTING_COLUMNS.map((one) => ({ ...one, isOptional: false }))}
+          keyOf={keyOfRow}
+          empty={<Empty title="No values or secrets for this site" />}
+        />
+      )}
+      <KeyDialog />
     </Section>
   );
 }
