@@ -3,7 +3,9 @@ import { formatYaml } from '../output/document.ts';
 import { type ManifestService, writtenResource } from '../written-service.ts';
 
 export function comparableManifest(kind: string, name: string, declared: ManifestService): string {
-  return formatYaml(writtenResource(kind, name, withSortedNames(declared)));
+  const text = formatYaml(writtenResource(kind, name, withSortedNames(declared)));
+  // The API has null in place of a secret's value, which would read as a missing value.
+  return kind === 'Secret' ? text.replace(/: null$/gm, ': (hidden)') : text;
 }
 
 /**

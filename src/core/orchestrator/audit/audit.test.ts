@@ -70,6 +70,9 @@ describe('the audit trail', () => {
     [{ namespace: 'default' }, 3],
     [{ namespace: 'shop' }, 0],
     [{ sinceMs: 2_000_000 }, 0],
+    [{ untilMs: 1 }, 0],
+    [{ untilMs: 2_000_000, namespace: 'default' }, 3],
+    [{ before: 1 }, 0],
   ])('finds the records with %j', (filter, count) => {
     expect(linesOf(siteWithRecords().core.state, filter)).toHaveLength(count);
   });

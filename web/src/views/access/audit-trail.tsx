@@ -26,8 +26,10 @@ const COLUMNS: readonly TableColumn<AuditRecord>[] = [
   {
     title: 'Time (UTC)',
     width: '11rem',
-    wraps: true,
-    value: ({ atMs }) => formatTime(atMs).slice(0, -1).replace('T', ' '),
+    value: ({ atMs }) => atMs,
+    cell: ({ atMs }) => (
+      <span class="audit-time">{formatTime(atMs).slice(0, -1).replace('T', ' ')}</span>
+    ),
   },
   { title: 'Action', wraps: true, value: ({ action, subject }) => `${action} ${subject}` },
   { title: 'Who', wraps: true, value: ({ sender }) => describeSender(sender) },

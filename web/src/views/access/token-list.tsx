@@ -19,8 +19,12 @@ import { may, user } from '../../state/user.ts';
 import { CreateTokenButton } from './create-token.tsx';
 
 const COLUMNS: readonly TableColumn<TokenView>[] = [
-  { title: 'Token', wraps: true, value: ({ id }) => (isOwn(id) ? `${id} (this session)` : id) },
-  { title: 'For', wraps: true, value: describeHolder },
+  { title: 'Token', value: ({ id }) => id },
+  {
+    title: 'For',
+    wraps: true,
+    value: (token) => describeHolder(token) + (isOwn(token.id) ? ' (this session)' : ''),
+  },
   { title: 'Issuer', wraps: true, value: describeIssuer, isOptional: true },
   {
     title: 'Uses left',

@@ -30,11 +30,11 @@ function listColumns(bindings: readonly BindingDeclaration[] | undefined): Table
           ))
       : roles.join('; ');
   return [
-    { title: 'User', wraps: true, value: ({ name }) => name },
+    { title: 'User', value: ({ name }) => name },
     { title: 'Roles', wraps: true, value: ({ roles }) => roles.join('; '), cell: rolesOf },
     { title: 'Tokens', width: '6rem', value: ({ tokens }) => tokens, isOptional: true },
     { ...ageColumn(({ createdAtMs }) => createdAtMs), isOptional: true },
-    ...(isManager ? [{ title: 'Actions', wraps: true, value: () => '', cell: userButtons }] : []),
+    ...(isManager ? [{ title: 'Actions', value: () => '', cell: userButtons }] : []),
   ];
 }
 

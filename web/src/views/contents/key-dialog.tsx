@@ -203,7 +203,12 @@ function Review({ review, onBack }: { readonly review: KeyReview; readonly onBac
             Back
           </button>
         )}
-        <button type="button" class="primary" onClick={isSaved || !isChanged ? close : save}>
+        <button
+          type="button"
+          class="primary"
+          disabled={error?.code === 'changed_since_preview'}
+          onClick={isSaved || !isChanged ? close : save}
+        >
           {isSaved || !isChanged ? 'Done' : action}
         </button>
       </div>

@@ -60,8 +60,8 @@ export function Owner({ application, name }: Pick<KeyTarget, 'application' | 'na
   if (application === undefined) return null;
   const link = href('applications', fullName(application, namespaceOf(name)));
   return (
-    <span class="muted">
-      (change it in the files of <a href={link}>{application}</a>)
-    </span>
+    <p class="muted">
+      change it in the files of <a href={link}>{application}</a>
+    </p>
   );
 }

@@ -44,7 +44,10 @@ export function commandFor({ kind, name }: KeyTarget, { create, keys }: KeyChang
   if (create?.site !== undefined) return null;
   const words = Object.entries(keys).flatMap(([key, value]) => {
     if (value === null) return `${key}-`;
-    return kind === 'secret' ? ['--from-file', `${key}=-`] : `${key}=${value}`;
+    // A command line cannot show line breaks.
+    return kind === 'secret' || /\p{C}/u.test(value)
+      ? ['--from-file', `${key}=-`]
+      : `${key}=${value}`;
   });
   return ['set', `${kind}/${name}`, ...words, ...(create ? ['--create'] : [])];
 }

@@ -10,7 +10,7 @@ import { EditButton, Owner } from './key-list.tsx';
 import { editOf, isOwnSetting, listRows, type SettingRow } from './setting-rows.ts';
 
 export const SETTING_COLUMNS: readonly TableColumn<SettingRow>[] = [
-  { title: 'Key', wraps: true, value: ({ title }) => title },
+  { title: 'Key', value: ({ title }) => title },
   {
     title: 'Value',
     wraps: true,
