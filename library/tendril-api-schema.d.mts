@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// d54239fd7afa782fbec53e3df8e33185e1aac88424e7be206f2b804e3a1de428
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -452,6 +452,38 @@ export interface paths {
   "/v1/services/{name}/resolve": {
     /** Returns the instance that DNS resolves to for a user with this address */
     get: operations["resolveService"];
+  };
+  "/v1/site-settings": {
+    /** Lists the values and secrets of sites, each with its source and its sites */
+    get: operations["listSiteSettings"];
+  };
+  "/v1/configs/{name}/keys": {
+    /**
+     * Sets or removes single keys of a config
+     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeConfigKeys"];
+  };
+  "/v1/secrets/{name}/keys": {
+    /**
+     * Sets or removes single keys of a secret
+     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeSecretKeys"];
+  };
+  "/v1/valuesets/{name}/keys": {
+    /**
+     * Sets or removes single keys of a valueset
+     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeValueSetKeys"];
+  };
+  "/v1/sites/{name}/keys": {
+    /**
+     * Sets or removes single keys of a site
+     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeSiteKeys"];
   };
   "/v1/instances": {
     /**
@@ -7346,6 +7378,27 @@ export interface components {
       bits: number;
       cells: components["schemas"]["Shared_06177a68"][];
     };
+    Shared_bbba17e0: {
+      items: components["schemas"]["ApplyResult"][];
+      preview?: {
+        effects: {
+          service: string;
+          action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
+          sites: string[];
+        }[];
+        harms: {
+          field: string;
+          message: string;
+        }[];
+        basis: string;
+      };
+      services?: {
+        name: string;
+        version: number;
+        revisedAtMs: number;
+        isRevised: boolean;
+      }[];
+    };
     Shared_f220e13e: {
       id: string;
       name: string;
@@ -12975,6 +13028,180 @@ export interface operations {
       };
     };
   };
+  listSiteSettings: {
+    parameters: {
+      query?: {
+        site?: string;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              source: string;
+              sites: string;
+              at: string[];
+              value?: string;
+              keys?: string[];
+              application?: string;
+            }[];
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeConfigKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeSecretKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeValueSetKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeSiteKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   listInstances: {
     parameters: {
       query?: {
@@ -14178,7 +14405,10 @@ export interface operations {
       query?: {
         limit?: number;
         after?: number;
+        before?: number;
         withinMs?: number;
+        sinceMs?: number;
+        untilMs?: number;
         user?: string;
         action?: string;
         subject?: string;
@@ -19368,27 +19598,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": {
-            items: components["schemas"]["ApplyResult"][];
-            preview?: {
-              effects: {
-                service: string;
-                action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
-                sites: string[];
-              }[];
-              harms: {
-                field: string;
-                message: string;
-              }[];
-              basis: string;
-            };
-            services?: {
-              name: string;
-              version: number;
-              revisedAtMs: number;
-              isRevised: boolean;
-            }[];
-          };
+          "application/json": components["schemas"]["Shared_bbba17e0"];
         };
       };
       default: {
