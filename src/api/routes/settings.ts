@@ -7,7 +7,7 @@
 import type { FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { withKeys } from '../../changes/core/keys.ts';
-import { type KeyChange, keyChangeSchema } from '../../changes/core/schema.ts';
+import { type KeyPatch, keyPatchSchema } from '../../changes/core/schema.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
@@ -56,7 +56,7 @@ export function settingRoutes(api: Api): void {
           tags: [kind.plural],
           params: paramsOf(kind, nameParamsSchema),
           querystring: applyQuerySchema,
-          body: keyChangeSchema,
+          body: keyPatchSchema,
           response: { 200: applyResponseSchema },
         },
         config: {
@@ -79,7 +79,7 @@ interface KeyTerms extends z.output<typeof applyQuerySchema> {
 async function changeKeys(
   request: FastifyRequest,
   { basis: previewed, dryRun, kind, name }: KeyTerms,
-  change: KeyChange,
+  change: KeyPatch,
 ): Promise<ApplyResponse> {
   const sentKey = idempotencyKey(request);
   for (let attempt = 1; ; attempt++) {

@@ -21,7 +21,7 @@ import type { Shell } from '../../cli/shell.ts';
 import { UploadGuard } from '../../cli/upload-guard.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { KeyChange } from '../core/schema.ts';
+import type { KeyPatch } from '../core/schema.ts';
 
 const KINDS_WITH_KEYS = KINDS.flatMap(({ keysField, singular }) => (keysField ? singular : []));
 
@@ -57,7 +57,7 @@ export function register(program: Command, shell: Shell): void {
     const reference = [written, ...words.splice(0, isTwoWords ? 1 : 0)];
     const [{ kind, name } = refuseResource()] = parseResource(reference);
     const keys = await readKeys(shell, called, words, flags.fromFile ?? []);
-    const body: KeyChange = { keys, ...(flags.create && { create: {} }) };
+    const body: KeyPatch = { keys, ...(flags.create && { create: {} }) };
     await withClient(shell, called, (client) => {
       const full = encodeURIComponent(fullNameIn(client, kind, name));
       const path = `/v1/${pluralOf(kind)}/${full}/keys${flags.dryRun ? '?dryRun=true' : ''}`;
@@ -95,7 +95,7 @@ async function readKeys(
   called: Command,
   words: readonly string[],
   files: readonly string[],
-): Promise<KeyChange['keys']> {
+): Promise<KeyPatch['keys']> {
   const entries = words.map((word): [string, string | null] => {
     const pair = splitPair(word);
     if (pair || /.-$/.test(word)) return pair ?? [word.slice(0, -1), null];

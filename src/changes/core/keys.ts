@@ -6,7 +6,7 @@ import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { basisOf } from './apply-change.ts';
-import type { KeyChange } from './schema.ts';
+import type { KeyPatch } from './schema.ts';
 
 export interface CurrentDeclaration {
   readonly name: string;
@@ -33,7 +33,7 @@ export function readDeclaration(
 export function withKeys(
   { keysField: field = 'data', kind, singular }: ResourceKind,
   { declared, name }: CurrentDeclaration,
-  { create, keys }: KeyChange,
+  { create, keys }: KeyPatch,
 ): Result<Resource, RequestRefusal> {
   if (!declared && !create)
     return refused({ code: 'not_found', what: `${singular} ${name}`, details: [] });

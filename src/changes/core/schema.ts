@@ -21,10 +21,10 @@ export const previewSchema = z.strictObject({
 });
 export type ChangePreview = z.output<typeof previewSchema>;
 
-export const keyChangeSchema = z.strictObject({
+export const keyPatchSchema = z.strictObject({
   /** The new value of each key, or null to remove the key. All other keys are kept. */
   keys: z.record(z.string(), z.nullable(z.string())),
   /** The other fields of the spec, such as `{}`, if the resource may have to be created. */
   create: z.optional(z.record(z.string(), z.string())),
 });
-export type KeyChange = z.output<typeof keyChangeSchema>;
+export type KeyPatch = z.output<typeof keyPatchSchema>;

@@ -183,6 +183,29 @@ test('tendril set changes single keys, and explains what it refuses', async () =
   }
 });
 
+test('keys change below a region and in a namespace, and other fields stay', async () => {
+  const spec = { timeZone: 'UTC', downloadRate: '1Mi', values: { OLD: '1' } };
+  const resources = [manifestOf('Namespace', 'team', {}), manifestOf('Site', 'south/jena', spec)];
+  await post('/v1/apply', { resources });
+  expect((await set('', 'site/south/jena', 'NEW=a=b', 'OLD-')).stdout).toContain('changed');
+  const read = (path: string) => fleet.api('root').transport.json('GET', path);
+  expect(await read('/v1/sites/south%2Fjena')).toHaveProperty('spec', {
+    region: 'south',
+    timeZone: 'UTC',
+    downloadRate: 1024 * 1024,
+    values: { NEW: 'a=b' },
+  });
+  const create = { provides: 'bank.team', site: 'south/jena' };
+  for (const key of ['A', 'B'])
+    await post('/v1/secrets/bank-jena.team/keys', { keys: { [key]: key }, create });
+  expect((await set('', 'secret/bank-jena', 'A-', '-n', 'team')).stdout).toContain('changed');
+  expect(await read('/v1/secrets/bank-jena.team')).toHaveProperty('spec', {
+    provides: 'bank',
+    site: 'south/jena',
+    data: { B: null },
+  });
+});
+
 test('a user who may only write secrets sets a key from a file', async () => {
   const resources = [
     manifestOf('Role', 'rotator', { permissions: ['secrets.write'] }),

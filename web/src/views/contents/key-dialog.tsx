@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResponse, ApplyResult } from '../../../../src/api/schemas.ts';
 import { describeEffects } from '../../../../src/changes/cli/describe-effects.ts';
-import type { ChangePreview, KeyChange } from '../../../../src/changes/core/schema.ts';
+import type { ChangePreview, KeyPatch } from '../../../../src/changes/core/schema.ts';
 import { Command } from '../../actions/command.tsx';
 import { useAttempt } from '../../actions/use-attempt.ts';
 import { request } from '../../api/client.ts';
@@ -24,7 +24,7 @@ interface TypedKeys {
 
 interface KeyReview {
   readonly target: KeyTarget;
-  readonly change: KeyChange;
+  readonly change: KeyPatch;
   readonly result: ApplyResult;
   readonly preview: ChangePreview;
 }
@@ -47,7 +47,7 @@ export function KeyDialog() {
 }
 
 /** Without a `preview` to confirm, this is a dry run. Throws a `RequestError`. */
-async function sendKeys(target: KeyTarget, body: KeyChange, preview?: ChangePreview) {
+async function sendKeys(target: KeyTarget, body: KeyPatch, preview?: ChangePreview) {
   const path = `${pathOfKeys(target)}?${preview ? `basis=${preview.basis}` : 'dryRun=true'}`;
   const response = await request<ApplyResponse>(path, { body, accepted: preview?.harms ?? [] });
   const [result] = response.items;
@@ -68,7 +68,7 @@ function KeySteps({ edit }: { readonly edit: KeyEdit }) {
   const target = edit.targets[at];
   if (review) return <Review review={review} onBack={() => setReview(null)} />;
   if (!target) return null;
-  const preview = (keys: KeyChange['keys']) =>
+  const preview = (keys: KeyPatch['keys']) =>
     attempt(async () => {
       const change = { keys, create: target.create };
       const previewed = await sendKeys(target, change);

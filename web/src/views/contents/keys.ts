@@ -1,6 +1,6 @@
 /** Describes a change of single keys: where it can go, its request and the equivalent command. */
 import { signal } from '@preact/signals';
-import type { KeyChange } from '../../../../src/changes/core/schema.ts';
+import type { KeyPatch } from '../../../../src/changes/core/schema.ts';
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
 import { may } from '../../state/user.ts';
 
@@ -10,7 +10,7 @@ export interface KeyTarget {
   readonly name: string;
   /** Whom the change reaches, if there is a choice. */
   readonly label?: string;
-  readonly create?: KeyChange['create'];
+  readonly create?: KeyPatch['create'];
   /** The keys that must be set together, because the resource is new. */
   readonly requiredKeys?: readonly string[];
   /** Whether the key is in this resource, and may be removed from it. */
@@ -40,7 +40,7 @@ export function pathOfKeys({ kind, name }: KeyTarget): string {
 }
 
 /** Null for a new secret of one site, which needs a manifest. A secret's value is never shown. */
-export function commandFor({ kind, name }: KeyTarget, { create, keys }: KeyChange) {
+export function commandFor({ kind, name }: KeyTarget, { create, keys }: KeyPatch) {
   if (create?.site !== undefined) return null;
   const words = Object.entries(keys).flatMap(([key, value]) => {
     if (value === null) return `${key}-`;

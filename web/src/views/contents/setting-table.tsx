@@ -10,7 +10,11 @@ import { EditButton, Owner } from './key-list.tsx';
 import { editOf, isOwnSetting, listRows, type SettingRow } from './setting-rows.ts';
 
 export const SETTING_COLUMNS: readonly TableColumn<SettingRow>[] = [
-  { title: 'Key', value: ({ title }) => title },
+  {
+    title: 'Key',
+    value: ({ title }) => title,
+    cell: ({ title }) => <span class="key-name">{title}</span>,
+  },
   {
     title: 'Value',
     wraps: true,
