@@ -99,6 +99,13 @@ export async function findAccessibilityProblems(page: Page): Promise<string[]> {
   );
 }
 
+/** The texts of the cells that are cut off or beside the screen, and `page` if that is too wide. */
+export function findSidewaysOverflow(page: Page): Promise<string[]> {
+  return page.evaluate(`[document.documentElement, ...document.querySelectorAll('td')]
+    .filter((one) => one.scrollWidth > one.clientWidth || one.getBoundingClientRect().right > innerWidth)
+    .map((one) => one.matches('td') ? one.textContent : 'page')`);
+}
+
 /** Loads a view anew, and waits for all that it reads. */
 export async function showView(page: Page, address: string): Promise<void> {
   const pending = new Set<Request>();

@@ -313,7 +313,11 @@ test('shows an application with its sites and history, and operates it as a whol
   const versions = page.getByRole('list', { name: 'History' }).getByRole('listitem');
   const untilCurrent = async (version: number) => {
     await versions.filter({ hasText: `Version ${version}current` }).waitFor();
-    await rowsWith(page, 'sites', `cityrunning${version}`).waitFor();
+    await rowsWith(
+      page,
+      'sites',
+      new RegExp(`^cityrunning\\d of \\d${version}${version}active`),
+    ).waitFor();
   };
   const untilState = (state: string) => page.locator('.page-head').getByText(state).waitFor();
   await goTo(page, '#/applications');

@@ -214,7 +214,7 @@ test('a rollout to 1,000 sites has a mark for each, and lists failures first and
     return { name, state: 'staged', version: 1, reason: 'waiting for the release' };
   });
   const json: RolloutView = {
-    kind: 'Application',
+    kind: 'Service',
     name: 'shop',
     version: 2,
     state: 'progressing',
@@ -231,10 +231,16 @@ test('a rollout to 1,000 sites has a mark for each, and lists failures first and
       { name: 'shops', state: 'queued', sites: sites.slice(200) },
     ],
   };
-  await page.route('**/v1/rollouts/shop', (route) => route.fulfill({ json }));
+  const spec = { runtime: 'process', command: ['true'] };
+  const resources = [
+    { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'shop' }, spec },
+  ];
+  const headers = { authorization: `Bearer ${ADMIN}` };
+  await page.request.post(new URL('/v1/apply', page.url()).href, { headers, data: { resources } });
+  await page.route('**/v1/rollouts/shop?kind=Service', (route) => route.fulfill({ json }));
   await goTo(page, '#/rollouts/shop');
   await rowsWith(page, 'sites').first().getByText(reason).waitFor();
-  expect(await page.locator('.wave-marks > span, .wave-tiles > li').count()).toBe(1_000);
+  expect(await page.locator('.wave-marks > span').count()).toBe(1_000);
   const timer = page.getByRole('timer');
   await timer.filter({ hasNotText: String(await timer.textContent()) }).waitFor();
   await page.keyboard.press('/');

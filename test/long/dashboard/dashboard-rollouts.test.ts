@@ -24,28 +24,23 @@ beforeAll(async () => {
 
 afterAll(() => Promise.all([browser?.close(), fleet?.abandon()]));
 
-function untilTile(wave: string, hasText: RegExp): Promise<void> {
-  return page
-    .getByRole('region', { name: wave })
-    .getByRole('listitem')
-    .filter({ hasText })
-    .waitFor();
+function untilSite(hasText: RegExp): Promise<void> {
+  return rowsWith(page, 'sites', hasText).waitFor();
 }
 
 async function act(button: string): Promise<string> {
   return confirmAction(await openDialog(page, button));
 }
 
-test('the grid follows a rollout, and --wait ends at a window that is hours away', async () => {
+test('the page follows a rollout, and --wait ends at a window that is hours away', async () => {
   await goTo(page, '#/applications/shop');
-  await page.getByRole('link', { name: 'Show progress' }).press('Enter');
-  await untilTile('Wave all', /graz.*version 1/);
+  await untilSite(/graz.*1 \([\da-f]{8}\)1active/);
   const log = await reachSecondWave(fleet);
   expect(log).toMatch(/application\/shop: the maintenance window of linz opens in \dh/);
-  await untilTile('Wave early', /graz.*active.*version 2 \([\da-f]{8}\)/);
-  await untilTile('Wave early', /linz.*staged.*version 1.*maintenance window.*\(in \dh/);
-  await untilTile('Wave shops', /ulm.*staged.*released/);
-  await untilTile('Not updated', /bonn.*pinned to version 1/);
+  await untilSite(/graz.*2 \([\da-f]{8}\)2active early/);
+  await untilSite(/linz.*1 \([\da-f]{8}\)2staged early.*maintenance window.*\(in \dh/);
+  await untilSite(/ulm.*staged shops.*released/);
+  await untilSite(/bonn.*pinned to version 1/);
   expect(await findAccessibilityProblems(page)).toEqual([]);
 });
 
@@ -59,7 +54,7 @@ test('a viewer with a phone sees the rollout, windows and pins, but no actions',
   await goTo(phone, '#/sites/bonn');
   await phone.getByRole('link', { name: 'shop to version 1' }).press('Enter');
   await phone.getByRole('region', { name: 'Wave early' }).waitFor();
-  expect(await phone.getByRole('button', { name: /Pause|Abort/ }).count()).toBe(0);
+  expect(await phone.getByRole('button', { name: /Pause|Abort|Pin|Unpin/ }).count()).toBe(0);
   expect(await phone.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width);
   expect(await findAccessibilityProblems(phone)).toEqual([]);
   await phone.close();
@@ -72,7 +67,7 @@ test('--wait ends at a pause, and follows --now to the end', async () => {
   await act('Resume');
   const urgent = await runAtRoot(fleet, 'apply -f shop.yaml --now --wait', 7);
   expect(urgent).toMatch(/is now urgent.*bonn: pinned to version 1/s);
-  await untilTile('Wave shops', /ulm.*active/);
+  await untilSite(/ulm.*active/);
 });
 
 test('a terminal of 80 columns shows one bar until a wave needs approval', async () => {
@@ -89,17 +84,20 @@ test('a terminal of 80 columns shows one bar until a wave needs approval', async
   await goTo(page, '#/rollouts/shop');
   await page.getByRole('region', { name: 'Wave early' }).getByText('awaiting approval').waitFor();
   await act('Promote');
-  await untilTile('Wave early', /graz.*active/);
+  await untilSite(/graz.*active/);
 });
 
 test('a halt ends --wait, and the page shows its cause and aborts the rollout', async () => {
   const file = await writeRelease(fleet, 'Print logos', 'echo cannot open the printer; exit 3');
   const log = await runAtRoot(fleet, `apply -f ${file} --wait`, 1);
   expect(log).toContain('The rollout has halted');
-  await untilTile('Wave test', /lab.*failed.*code 3/);
+  await untilSite(/lab.*failed.*code 3/);
   expect(await findAccessibilityProblems(page)).toEqual([]);
   await act('Abort');
-  await page.getByText(/aborted by/).waitFor();
+  await page
+    .getByText(/aborted by/)
+    .first()
+    .waitFor();
 });
 
 test('an application shows its commit, its drift and a failed sync', async () => {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   findAccessibilityProblems,
+  findSidewaysOverflow,
   goTo,
   LOOKS,
   showView,
@@ -12,10 +13,6 @@ import {
 import type { Deployment } from '../../rig/deployment.ts';
 import { breakShowcase, type Showcase, startShowcase } from '../../rig/showcase.ts';
 import { TcpProxy } from '../../rig/tcp-proxy.ts';
-
-const CUT_OFF_CELLS = `[...document.querySelectorAll('td')]
-  .filter((cell) => cell.scrollWidth > cell.clientWidth)
-  .map((cell) => cell.textContent)`;
 
 let site: Deployment;
 let views: Showcase['views'];
@@ -42,9 +39,7 @@ test.each(['light', 'phone-dark'] as const)(
       await showView(page, address);
       expect.soft(await page.locator('h1').textContent(), view).not.toMatch(/Not found|has failed/);
       expect.soft(await findAccessibilityProblems(page), view).toEqual([]);
-      expect.soft(await page.evaluate(CUT_OFF_CELLS), view).toEqual([]);
-      const width = await page.evaluate('document.documentElement.scrollWidth');
-      expect.soft(width, view).toBe(LOOKS[look].viewport.width);
+      expect.soft(await findSidewaysOverflow(page), view).toEqual([]);
     }
     await page.close();
   },
@@ -54,7 +49,7 @@ test.each(['light', 'phone-dark'] as const)(
 test('a failed release and a failing site do not look healthy', async () => {
   const page = await browser.open(root);
   await goTo(page, '#/rollouts/shop');
-  await page.getByText('This rollout was rolled back').waitFor();
+  await page.locator('.facts').getByRole('status').getByText('rolled back').waitFor();
   await goTo(page, '#/overview');
   const rows = page.getByRole('list', { name: 'Sites and nodes' }).getByRole('listitem');
   await rows.filter({ hasText: /graz.*failed/ }).waitFor();

@@ -47,6 +47,8 @@ interface ActionDialogProps extends Closable {
   /** Null while the fields are incomplete. */
   readonly action: Action | null;
   readonly isDestructive?: boolean;
+  /** Runs after the request has succeeded. If it rejects, the dialog shows the error. */
+  readonly onDone?: (response: unknown) => unknown;
   /** What the action does, and its fields. */
   readonly children: ComponentChildren;
 }
@@ -61,7 +63,9 @@ export function ActionDialog(props: ActionDialogProps) {
     event.preventDefault();
     if (action === null) return;
     void attempt(async () => {
-      await request(action.path, { method: action.method ?? 'POST', body: action.body, clusters });
+      const { body, method = 'POST', path } = action;
+      const response = await request(path, { method, body, clusters });
+      await props.onDone?.(response);
       onClose();
     });
   };

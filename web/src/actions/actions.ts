@@ -57,6 +57,13 @@ export function steerRollout(verb: string, kind: string, name: string): Action {
   return { command: ['rollout', verb, kind === 'Service' ? name : `application/${name}`], path };
 }
 
+/** Builds the action that pins a site to `version`, or unpins it if that is omitted. */
+export function pinSite(kind: string, name: string, site: string, version?: number): Action {
+  const { command, path } = steerRollout(version ? 'pin' : 'unpin', kind, name);
+  const words = version ? ['--version', String(version)] : [];
+  return { command: [...command, '--site', site, ...words], path, body: { site, version } };
+}
+
 export function rollBack(service: string, to: number): Action {
   return onService('rollback', service, ['--to', String(to)], { to });
 }

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
-import { operate, rollBack, scale, steerRollout } from './actions.ts';
+import { operate, rollBack, scale } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';
 import { RollbackButton } from './rollback-dialog.tsx';
 
@@ -14,7 +14,7 @@ interface ServiceActionsProps {
 }
 
 export function ServiceActions({ service, versions }: ServiceActionsProps) {
-  const { name, isCanaryReady, spec } = service;
+  const { name, spec } = service;
   const { replicas } = spec;
   const history = versions.map((one) => ({ ...one, version: one.generation }));
   const lifecycle = <LifecycleButtons name={name} isStopped={service.phase === 'STOPPED'} />;
@@ -24,15 +24,6 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
   const isMember = service.application !== undefined;
   return (
     <>
-      {isCanaryReady && (
-        <ActionButton
-          verb="Promote"
-          subject={name}
-          action={steerRollout('promote', 'Service', name)}
-        >
-          <p>The rollout continues and replaces the remaining instances.</p>
-        </ActionButton>
-      )}
       {typeof replicas === 'number' && !spec.autoscale && (
         <DialogButton label="Scale">
           {(close) => <ScaleDialog name={name} replicas={replicas} onClose={close} />}

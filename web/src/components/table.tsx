@@ -1,8 +1,10 @@
 /**
  * A table for any number of rows, with a filter and sorting. A long table draws only the rows near
  * its visible part, each on one line, unless it is paged. A long table with a column that wraps is
- * always paged, so that no cause is cut off.
+ * always paged, so that no cause is cut off. On a phone, each row is a card whose cells wrap, so
+ * that nothing needs scrolling sideways.
  */
+import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { compareNames } from '../state/live.ts';
@@ -46,9 +48,18 @@ interface Sorting {
 const FILTER_FROM_ROWS = 8;
 const PAGE_ROWS = 50;
 
+/** The width at which layout.css changes to the frame for phones. */
+const phone = matchMedia('(width < 760px)');
+const isPhone = signal(phone.matches);
+phone.onchange = () => {
+  isPhone.value = phone.matches;
+};
+
 export function Table<Row>(props: TableProps<Row>) {
   const { label, rows, columns, keyOf, empty, toolbar } = props;
-  const isPaged = props.isPaged || (rows.length > WINDOW_ROWS && columns.some((one) => one.wraps));
+  const wraps = isPhone.value || columns.some((one) => one.wraps);
+  const isPaged = props.isPaged || (wraps && rows.length > WINDOW_ROWS);
+  const layout = isPhone.value ? 'cards' : 'wrapping';
   const [filter, setFilter] = useState('');
   const [sorting, setSorting] = useState<Sorting | null>(null);
   const [pageEnd, setPageEnd] = useState(PAGE_ROWS);
@@ -60,7 +71,7 @@ export function Table<Row>(props: TableProps<Row>) {
   if (rows.length === 0 && !toolbar) return <>{empty ?? <Empty title={`No ${label}`} />}</>;
   const mayWrap = isPaged || shown.length <= WINDOW_ROWS;
   return (
-    <div class={`table ${isPaged ? 'paged' : ''} ${mayWrap ? 'wrapping' : ''}`}>
+    <div class={`table ${isPaged ? 'paged' : ''} ${mayWrap ? layout : ''}`}>
       {toolbar ??
         ((rows.length >= FILTER_FROM_ROWS || filter !== '') && (
           <Filter
@@ -108,10 +119,11 @@ export function Table<Row>(props: TableProps<Row>) {
 }
 
 function Cell<Row>({ column, row }: { readonly column: TableColumn<Row>; readonly row: Row }) {
-  const { value, cell, isOptional, wraps } = column;
+  const { title, value, cell, isOptional, wraps } = column;
   return (
     <td
       class={`${isOptional ? 'optional' : ''} ${wraps ? 'wraps' : ''}`}
+      data-title={title}
       title={cell ? undefined : String(value(row))}
     >
       {(cell ?? value)(row)}

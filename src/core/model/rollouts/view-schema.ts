@@ -25,6 +25,8 @@ export const rolloutSiteViewSchema = z.strictObject({
   version: z.nullable(z.int()),
   /** The Git commit of that version. */
   commit: z.optional(z.string()),
+  /** The version of the site's own pin. */
+  pinnedTo: z.optional(z.int()),
   /** Why the site waits or has failed, cause first. Empty otherwise. */
   reason: z.string(),
   /** What keeps a `staging` or `staged` site from activating the version. */
@@ -52,6 +54,8 @@ export const rolloutViewSchema = z.strictObject({
   reason: z.string(),
   /** The sites that went offline during their switch, and that the rollout waits for. */
   silentSites: z.optional(z.array(z.string())),
+  /** What an operator can do to the rollout in this state. Absent in earlier releases. */
+  actions: z.optional(z.array(z.enum(['promote', 'pause', 'resume', 'abort', 'pin']))),
   /** Whether the version ignores maintenance windows, after `--now`. */
   isUrgent: z.optional(z.boolean()),
   startedAtMs: z.number(),

@@ -8,7 +8,7 @@ import { decodeCommand } from '../state/commands.ts';
 import { OrchestratorState } from '../state/state.ts';
 import { INIT, TestOrchestrator, web } from '../testing/site.ts';
 import { AuditTrail } from './audit-trail.ts';
-import { differenceOf } from './difference.ts';
+import { differenceOf, excerptOfDifference } from './difference.ts';
 
 const scale = (replicas: number): ClientRequest => ({
   type: 'scaleService',
@@ -235,4 +235,24 @@ it('refuses a request that follows the revocation of its token in the log', () =
   expect(linesOf(site.core.state).filter((line) => /^(stolen|valid)/.test(line))).toEqual([
     'valid scale service/web',
   ]);
+});
+
+describe('the excerpt of a difference', () => {
+  const lines = 'same line\n'.repeat(100);
+  const line = 'x'.repeat(1_000);
+  const near = 'x'.repeat(40);
+  it.each([
+    ['a\nb', 'a\nc', 'a\nb', 'a\nc'],
+    [
+      `${lines}vat = 7;\n${lines}`,
+      `${lines}vat = 19;\n${lines}`,
+      '...vat = 7;...',
+      '...vat = 19;...',
+    ],
+    [`${line}a${line}`, `${line}b${line}`, `...${near}a${near}...`, `...${near}b${near}...`],
+    [lines, `${lines}added`, '...', '...added'],
+  ])('shows what has changed (%#)', (before, after, ...expected) => {
+    const excerpts = [excerptOfDifference(before, after), excerptOfDifference(after, before)];
+    expect(excerpts).toEqual(expected);
+  });
 });

@@ -12,9 +12,12 @@ const HIDDEN_FIELD =
 /** These fields are treated as a single value, although they have parts. */
 const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
 
+type Shortener = (text: string, other: string) => string;
+
 interface Place {
   readonly path: string;
   readonly hidden: RegExp;
+  readonly shorten: Shortener;
   readonly isHidden: boolean;
   readonly isWhole: boolean;
 }
@@ -24,9 +27,10 @@ export function differenceOf(
   before: unknown,
   after: unknown,
   hidden = HIDDEN_FIELD,
+  shorten: Shortener = shortened,
 ): Pick<AuditRecord, 'changes' | 'unlisted'> {
   const changes: FieldChange[] = [];
-  compare(before, after, { path: '', hidden, isHidden: false, isWhole: false }, changes);
+  compare(before, after, { path: '', hidden, shorten, isHidden: false, isWhole: false }, changes);
   const unlisted = changes.splice(limits.auditFields).length;
   return { changes, unlisted };
 }
@@ -34,6 +38,23 @@ export function differenceOf(
 export function shortened(text: string): string {
   const most = limits.auditTextLength;
   return text.length > most ? `${text.slice(0, most - 3)}...` : text;
+}
+
+/** The characters that an excerpt keeps on each side of a difference, within its line. */
+const CONTEXT_LENGTH = 40;
+
+/** Shortens a text to the part in which it differs from `other`, if either of them is too long. */
+export function excerptOfDifference(text: string, other: string): string {
+  if (Math.max(text.length, other.length) <= limits.auditTextLength) return text;
+  const common = Math.min(text.length, other.length);
+  let [head, tail] = [0, 0];
+  while (head < common && text[head] === other[head]) head += 1;
+  while (tail < common - head && text.at(-1 - tail) === other.at(-1 - tail)) tail += 1;
+  const start = Math.max(text.slice(0, head).lastIndexOf('\n') + 1, head - CONTEXT_LENGTH);
+  const lineEnd = `${text}\n`.indexOf('\n', text.length - tail);
+  const end = Math.min(lineEnd, text.length - tail + CONTEXT_LENGTH);
+  const excerpt = `${start > 0 ? '...' : ''}${text.slice(start, end)}`;
+  return shortened(end < text.length ? `${excerpt}...` : excerpt).toWellFormed();
 }
 
 function compare(before: unknown, after: unknown, place: Place, changes: FieldChange[]): void {
@@ -48,16 +69,17 @@ function compare(before: unknown, after: unknown, place: Place, changes: FieldCh
   }
   const [from, to] = [textOf(before), textOf(after)];
   if (from === to) return;
-  const shown = (text: string | null) =>
-    text === null ? null : place.isHidden ? HIDDEN_VALUE : shortened(text);
-  changes.push({ field: shortened(place.path), before: shown(from), after: shown(to) });
+  const shown = (text: string | null, other: string | null) =>
+    text === null ? null : place.isHidden ? HIDDEN_VALUE : place.shorten(text, other ?? '');
+  changes.push({ field: shortened(place.path), before: shown(from, to), after: shown(to, from) });
 }
 
-function placeOf(key: string, { hidden, isHidden, path }: Place): Place {
+function placeOf(key: string, { hidden, isHidden, path, shorten }: Place): Place {
   const step = /^\d+$/.test(key) ? `[${key}]` : `.${key}`;
   return {
     path: path === '' ? key : path + step,
     hidden,
+    shorten,
     isHidden: isHidden || hidden.test(key),
     isWhole: WHOLE_FIELD.test(key),
   };

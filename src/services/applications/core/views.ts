@@ -11,7 +11,7 @@ import type { ApplyApplication, MemberRequest } from '../../../core/model/applic
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { hasPrivateEnv } from '../../../core/model/spec/secrets.ts';
 import { API_VERSION, type ServiceSpec } from '../../../core/model/spec/service.ts';
-import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
+import { differenceOf, excerptOfDifference } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { HistoryEntry, StoredMember } from '../../../releases/core/history.ts';
@@ -170,7 +170,8 @@ function findChanges(before: readonly StoredMember[], after: readonly StoredMemb
     const old = find(before, member);
     if (!old) return [{ kind, name, effect: 'added', fields: [] }];
     if (isSameResource(member, old)) return [];
-    const { changes } = differenceOf(fieldsOf(old), fieldsOf(member), HIDDEN_FIELD);
+    const [from, to] = [fieldsOf(old), fieldsOf(member)];
+    const { changes } = differenceOf(from, to, HIDDEN_FIELD, excerptOfDifference);
     const isPrivate = [old, member].some(
       // The cast is safe, because a member of this kind has this spec.
       ({ spec }) => kind === 'Service' && hasPrivateEnv(spec as ServiceSpec),

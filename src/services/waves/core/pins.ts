@@ -28,6 +28,11 @@ export interface PinRequest extends RolloutTarget {
   readonly version: number;
 }
 
+export function acceptsPins(state: OrchestratorState, rollout: RolloutRecord): boolean {
+  const services = servicesOfRollout(state, rollout);
+  return services.every((one) => canBePinned(currentSpecOf(one), one.replicas));
+}
+
 export function createPin(
   state: OrchestratorState,
   rollout: RolloutRecord,
@@ -36,8 +41,7 @@ export function createPin(
   const { name, site, version } = request;
   const refuse = (code: RequestRefusal['code'], what: string) =>
     refused({ code, what, details: [] });
-  const services = servicesOfRollout(state, rollout);
-  if (services.some((one) => !canBePinned(currentSpecOf(one), one.replicas)))
+  if (!acceptsPins(state, rollout))
     return refuse('conflict', `${name} does not run per site, so no site can be pinned`);
   if (site !== state.name && !storedStatusOf(state, site) && !declaredSite(state, site))
     return refuse('not_found', `site ${site}`);

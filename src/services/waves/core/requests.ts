@@ -6,6 +6,7 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { ok } from '../../../core/base/result.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import type {
   RequestDefinition,
   RequestDefinitions,
@@ -28,7 +29,13 @@ import { skipSilent } from '../../rollouts/core/silent-sites.ts';
 import { currentVersion, isOnTrial, lastWorking, specOf } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
-import { createPin, findPinRollbacks, refreshOwnSpecs, refusePinnedSpecs } from './pins.ts';
+import {
+  acceptsPins,
+  createPin,
+  findPinRollbacks,
+  refreshOwnSpecs,
+  refusePinnedSpecs,
+} from './pins.ts';
 import type { RolloutRecord, RolloutTarget } from './records.ts';
 import {
   NO_SOAK,
@@ -165,13 +172,56 @@ const ACTIONS: Readonly<Record<RolloutAction, (steering: Steering) => RequestRes
     amend(steering, { isUrgent: true }, 'the rollout ignores maintenance windows'),
 };
 
+/** The actions that are accepted now, and that suit the state that the view shows. */
+export function listActions(
+  state: OrchestratorState,
+  rollout: RolloutRecord,
+  shown: RolloutView['state'],
+): RolloutView['actions'] {
+  const isStopped = shown === 'paused' || shown === 'halted';
+  const isRunning = shown === 'progressing' || shown === 'awaiting-approval';
+  const canaries = canariesOf(state, rollout);
+  // A canary can be promoted before it is ready, but that is not suggested.
+  const isPromotable =
+    canaries.length > 0
+      ? shown === 'awaiting-approval' && canaries.some((one) => one.promoted !== one.generation)
+      : hasWaitingWave(rollout);
+  const isAbortable =
+    findAbortRollback(state, { ...rollout, action: 'abort' }) || findTrial(state, rollout);
+  return [
+    isRunning && isPromotable && ('promote' as const),
+    isRunning && !explainNoPause(state, rollout) && ('pause' as const),
+    isStopped && ('resume' as const),
+    (isRunning || isStopped) && isAbortable !== undefined && ('abort' as const),
+    acceptsPins(state, rollout) && ('pin' as const),
+  ].filter((action) => action !== false);
+}
+
+function explainNoPause(state: OrchestratorState, rollout: RolloutRecord): string | undefined {
+  if (rollout.cause === 'creation') return 'is its first, so sites have nothing to keep';
+  if (rollout.cause === 'rollback') return 'is a rollback, which cannot be paused';
+  return servicesOfRollout(state, rollout).every((one) => currentVersion(one)?.outcome === 'worked')
+    ? 'has finished; to keep a site on its version, use tendril rollout pin'
+    : undefined;
+}
+
+function canariesOf(state: OrchestratorState, rollout: RolloutRecord): ServiceRecord[] {
+  return servicesOfRollout(state, rollout).filter((one) => hasCanary(state, one));
+}
+
+function hasWaitingWave({ progress: { awaited, soak } }: RolloutRecord): boolean {
+  return Boolean(awaited || soak);
+}
+
+/** A service whose update an abort would fail. */
+function findTrial(state: OrchestratorState, rollout: RolloutRecord): ServiceRecord | undefined {
+  if (rollout.cause === 'rollback') return undefined;
+  return servicesOfRollout(state, rollout).find(isOnTrial);
+}
+
 function pause(steering: Steering): RequestResult {
-  const { rollout, state } = steering;
-  const { cause } = rollout;
-  if (cause === 'creation') return refuse(steering, 'is its first, so sites have nothing to keep');
-  if (cause === 'rollback') return refuse(steering, 'is a rollback, which cannot be paused');
-  if (servicesOfRollout(state, rollout).every((one) => currentVersion(one)?.outcome === 'worked'))
-    return refuse(steering, 'has finished; to keep a site on its version, use tendril rollout pin');
+  const problem = explainNoPause(steering.state, steering.rollout);
+  if (problem) return refuse(steering, problem);
   return amend(steering, { isPaused: true }, 'the rollout is paused');
 }
 
@@ -192,16 +242,16 @@ function resume(steering: Steering): RequestResult {
 
 function promote(steering: Steering): RequestResult {
   const { changes, rollout, state } = steering;
-  const { awaited, halt, passed, released, soak } = rollout.progress;
+  const { halt, passed, released } = rollout.progress;
   if (halt || rollout.isPaused)
     return refuse(steering, `is ${halt ? 'halted' : 'paused'}; use tendril rollout resume`);
-  const canaries = servicesOfRollout(state, rollout).filter((one) => hasCanary(state, one));
+  const canaries = canariesOf(state, rollout);
   if (canaries.length > 0) {
     const isChanged = canaries.map((one) => promoteCanary(state, one, changes)).includes(true);
     return ok({ effect: isChanged ? 'changed' : 'unchanged', name: rollout.name });
   }
   // A repeated command must not skip a wave whose sites are still updating.
-  if (!awaited && !soak)
+  if (!hasWaitingWave(rollout))
     return refuse(
       steering,
       'has no canary or wave that waits for promotion; to skip its windows, use tendril rollout resume --now',
@@ -235,8 +285,8 @@ function abort(steering: Steering): RequestResult {
   const rollback = findAbortRollback(state, { ...rollout, action: 'abort' });
   if (rollback?.type === 'rollbackService') return rollbackService(state, rollback, changes, atMs);
   if (rollback) return rollbackApplication(state, rollback, changes, atMs);
-  const service = servicesOfRollout(state, rollout).find(isOnTrial);
-  if (!service || rollout.cause === 'rollback')
+  const service = findTrial(state, rollout);
+  if (!service)
     return refuse(steering, 'has no unfinished update; use tendril rollback --to VERSION');
   const { generation, key } = service;
   const aborted = `aborted by ${changes.actor ?? 'an operator'}`;

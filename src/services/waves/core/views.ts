@@ -18,6 +18,7 @@ import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { servicesOfRollout, subjectOfRollout, wavePolicyOf } from './records.ts';
+import { listActions } from './requests.ts';
 import type { RolloutSite, SiteProgress } from './site-states.ts';
 import { assessSites, OFFLINE } from './site-states.ts';
 import { judgeWave } from './waves.ts';
@@ -32,6 +33,7 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
   const services = servicesOfRollout(state, rollout);
   const version = services[0] ? releaseOf(state, services[0]) : 0;
   const commitOf = (release: number | null) => commitOfRelease(state, subject, release)?.id;
+  const pins = new Map(rollout.pins.map((pin) => [pin.site, pin.version]));
   const shownSites = new Map<string, RolloutSiteView>();
   for (const [path, site] of withSiteStates(sites, rollout, context)) {
     const running = site.state === 'active' ? version : releaseAtSite(path, services, context);
@@ -42,6 +44,7 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
       reason,
       version: running,
       commit: commitOf(running),
+      pinnedTo: pins.get(path),
     });
   }
   const siteView = (path: string) => must(shownSites.get(path), path);
@@ -70,6 +73,7 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
     version,
     commit: commitOf(version),
     ...overall,
+    actions: listActions(state, rollout, overall.state),
     isUrgent,
     startedAtMs,
     waves,

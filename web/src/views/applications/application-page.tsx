@@ -1,4 +1,4 @@
-/** One application: its problems first, then its services, sites, other members and history. */
+/** One application: its problems first, then its rollout, services, sites, members and history. */
 import { fullName, namespaceOf } from '../../../../src/core/base/namespaces.ts';
 import { formatLabels } from '../../../../src/core/kinds/kind.ts';
 import { Age } from '../../components/age.tsx';
@@ -10,7 +10,7 @@ import { serviceCondition } from '../../state/health.ts';
 import { applications, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
-import { rolloutHref } from '../rollouts/rollouts.ts';
+import { RolloutSection, useRollout } from '../rollouts/rollout-section.tsx';
 import { SERVICE_COLUMNS } from '../services/service-list.tsx';
 import { ApplicationActions } from './application-actions.tsx';
 import { ApplicationSites } from './application-sites.tsx';
@@ -28,13 +28,13 @@ interface ApplicationProps {
 
 export function ApplicationPage({ name }: { readonly name: string }) {
   const view = applications.value.find((one) => one.name === name);
+  const rollout = useRollout('Application', view?.owner === 'user' ? name : null);
   if (!view) return <Missing noun="application" name={name} view="applications" />;
   const application = withLiveServices(view, services.value);
   const facts = {
     'Services ready': describeReadyServices(application),
     // A site numbers only the versions that have worked there.
     Version: view.version > 0 && view.version,
-    Rollout: view.owner === 'user' && <a href={rolloutHref('Application', name)}>Show progress</a>,
     Labels: formatLabels(view.labels),
     Age: <Age sinceMs={view.createdAtMs} />,
   };
@@ -46,6 +46,7 @@ export function ApplicationPage({ name }: { readonly name: string }) {
     >
       <ApplicationNotices application={application} />
       <Facts facts={facts} />
+      <RolloutSection {...rollout} />
       {view.owner === 'user' && <GitSourceSection name={name} />}
       <Section title="Services">
         <Table
@@ -56,7 +57,9 @@ export function ApplicationPage({ name }: { readonly name: string }) {
           isPaged
         />
       </Section>
-      {view.owner === 'user' && <ApplicationSites application={application} />}
+      {view.owner === 'user' && (
+        <ApplicationSites application={application} rollout={rollout.value} />
+      )}
       <OtherMembers application={application} />
       <Section title="History">
         <ApplicationHistory application={application} />

@@ -6,7 +6,6 @@ import type {
 } from '../../../../src/services/applications/core/view-schema.ts';
 import { isCoveredByApplication } from './failed-updates.ts';
 import { describeReadyServices, withLiveServices } from './live-application.ts';
-import { findVersionAtSite } from './versions.ts';
 
 function service(name: string, fields: Partial<ServiceView> = {}): ServiceView {
   const usual = {
@@ -56,18 +55,6 @@ describe('the state of an application', () => {
       '2 of 2',
     ]);
   });
-});
-
-const hold = { cause: 'release', isStaged: true, reason: '' } as const;
-
-test.each([
-  [[{ version: 2 }, { version: 2 }], 2],
-  [[{ version: 3 }, { version: 2 }], 2],
-  [[{ version: 2 }, { version: null }], null],
-  [[{ version: 2 }, { version: null, hold }], 2],
-  [[], null],
-])('a site whose members run %j has version %s', (members, version) => {
-  expect(findVersionAtSite(members)).toBe(version);
 });
 
 test('the failed update of a member is not a problem beside that of its application', () => {

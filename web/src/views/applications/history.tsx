@@ -43,10 +43,15 @@ function Change({ effect, fields, kind, name }: MemberChange) {
       {kind.toLowerCase()}/{name} <span class="muted">{effect}</span>
       {fields.length > 0 && (
         <pre class="difference">
-          {fields.map(({ after, before, field }) => [
-            before !== null && <del key={`-${field}`}>{`- ${field}: ${before}\n`}</del>,
-            after !== null && <ins key={`+${field}`}>{`+ ${field}: ${after}\n`}</ins>,
-          ])}
+          {fields.map(({ after, before, field }) =>
+            // Hidden values look equal although they differ.
+            before === after
+              ? `  ${field} changed\n`
+              : [
+                  before !== null && <del key={`-${field}`}>{`- ${field}: ${before}\n`}</del>,
+                  after !== null && <ins key={`+${field}`}>{`+ ${field}: ${after}\n`}</ins>,
+                ],
+          )}
         </pre>
       )}
     </div>

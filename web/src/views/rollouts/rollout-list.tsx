@@ -8,7 +8,7 @@ import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { sortProblemsFirst } from '../../state/health.ts';
 import { isChosen } from '../../state/namespace.ts';
-import { releaseCondition, rolloutHref, sortByAttention, versionWithCommit } from './rollouts.ts';
+import { describeVersion, releaseCondition, rolloutHref, sortByAttention } from './rollouts.ts';
 import { UpdatedSites } from './wave-grid.tsx';
 
 const COLUMNS: readonly TableColumn<RolloutView>[] = [
@@ -18,7 +18,7 @@ const COLUMNS: readonly TableColumn<RolloutView>[] = [
     ({ kind, name }) => rolloutHref(kind, name),
   ),
   { ...stateColumn<RolloutView>(releaseCondition), width: '10rem' },
-  { title: 'Version', width: '7.5rem', isOptional: true, value: versionWithCommit },
+  { title: 'Version', width: '9rem', value: describeVersion },
   {
     title: 'Sites updated',
     width: '10rem',

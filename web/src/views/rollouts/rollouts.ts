@@ -38,19 +38,31 @@ export function rolloutCondition({ state }: { readonly state: AnyState }): Healt
 }
 
 /** A rollback is a rollout too, but a complete one must not look like a successful release. */
-export function releaseCondition({ kind, name, state }: RolloutView): HealthCondition {
-  const owners = kind === 'Service' ? services.value : applications.value;
-  return state === 'complete' && owners.some((one) => one.name === name && one.failedUpdate)
+export function releaseCondition(rollout: RolloutView): HealthCondition {
+  return rollout.state === 'complete' && findFailedUpdate(rollout)
     ? { health: 'warning', label: 'rolled back' }
-    : rolloutCondition({ state });
+    : rolloutCondition(rollout);
+}
+
+/** After a failure, the rollout has the number of the good version, so both are named. */
+export function describeVersion(rollout: RolloutView): string {
+  const { generation = rollout.version } = findFailedUpdate(rollout) ?? {};
+  const failed = generation === rollout.version ? '' : `${generation} failed, back to `;
+  return failed + versionWithCommit(rollout);
+}
+
+function findFailedUpdate({ kind, name }: RolloutView) {
+  const owners = kind === 'Service' ? services.value : applications.value;
+  return owners.find((one) => one.name === name)?.failedUpdate;
 }
 
 export function sortByAttention<One extends { readonly state: AnyState }>(all: readonly One[]) {
   return all.toSorted((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
 }
 
+/** A rollout is shown on the page of its application or service. */
 export function rolloutHref(kind: string, name: string): string {
-  return `${href('rollouts', name)}${kind === 'Service' ? '?kind=Service' : ''}`;
+  return href(kind === 'Service' ? 'services' : 'applications', name);
 }
 
 export function versionWithCommit({

@@ -28,9 +28,9 @@ import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Missing } from '../missing.tsx';
-import { rolloutHref } from '../rollouts/rollouts.ts';
+import { RolloutSection, useRollout } from '../rollouts/rollout-section.tsx';
 import { ServiceAddresses, ServiceCertificates } from './published.tsx';
-import { SiteTable } from './site-table.tsx';
+import { rowsOfService, SiteTable } from './site-table.tsx';
 import { isUnplaced } from './unplaced.ts';
 import { ServiceUsers } from './users.tsx';
 import { VersionTable } from './version-table.tsx';
@@ -41,6 +41,7 @@ export function ServicePage({ name }: { readonly name: string }) {
   const isOwn = service?.owner === 'user';
   const versionsPath = isOwn ? `/v1/services/${encodeURIComponent(name)}/versions` : null;
   const versions = usePolling<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
+  const rollout = useRollout('Service', isOwn && !service.application ? name : null);
   if (!service) return <Missing noun="service" name={name} view="services" />;
   const mayChange = may('services.write', namespaceOf(splitServiceKey(name).name));
   const { application } = service;
@@ -57,14 +58,19 @@ export function ServicePage({ name }: { readonly name: string }) {
         facts={{
           Application: application && <a href={href('applications', application)}>{application}</a>,
           ...factsOf(service),
-          Rollout: isOwn && <a href={rolloutHref('Service', name)}>Show progress</a>,
         }}
       />
+      <RolloutSection {...rollout} />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
       <ServiceAddresses ports={service.openPorts} />
       {isOwn && service.spec.publish.some(({ tls }) => tls) && <ServiceCertificates {...service} />}
       <Section title="Sites">
-        <SiteTable service={service} instances={own} />
+        <SiteTable
+          rows={rowsOfService(service, own)}
+          rollout={rollout.value}
+          history={versions.map((one) => ({ ...one, version: one.generation }))}
+          hasLifecycle
+        />
       </Section>
       <ServiceScaling service={service} />
       {isOwn && (

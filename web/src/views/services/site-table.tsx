@@ -1,19 +1,36 @@
-/** Lists the sites of a service, problems first, with the version that each one runs. */
+/**
+ * Lists the sites of a service or an application, problems first, with the version that each one
+ * should run, the one that it runs, and its part in the rollout.
+ */
 import { splitServiceKey } from '../../../../src/core/base/parent-key.ts';
+import type {
+  RolloutSiteView,
+  RolloutView,
+} from '../../../../src/core/model/rollouts/view-schema.ts';
 import type { InstanceView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { SiteServiceView, SiteView } from '../../../../src/services/sites/core/schema.ts';
+import type { ReleaseHistory } from '../../actions/rollback-dialog.tsx';
+import { Badge } from '../../components/badge.tsx';
 import { stateColumn } from '../../components/columns.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { type HealthCondition, instanceCondition, severityOf } from '../../state/health.ts';
+import {
+  type HealthCondition,
+  instanceCondition,
+  isProblem,
+  severityOf,
+} from '../../state/health.ts';
 import { status } from '../../state/live.ts';
-import { clusterHref, sites } from '../../state/places.ts';
+import { clusterHref, findSite, sites } from '../../state/places.ts';
+import { mayPin, PinButton } from '../rollouts/pin-button.tsx';
+import { rolloutCondition, versionWithCommit } from '../rollouts/rollouts.ts';
+import { SiteReason } from '../rollouts/wave-grid.tsx';
 import { ServiceAtSiteActions } from '../sites/service-at-site.tsx';
 import { siteCondition } from '../sites/site-filter.ts';
 import { conditionAtSite, LastContact } from '../sites/site-parts.tsx';
 import { groupInstances, type InstancesAtSite, siteOf } from './sites.ts';
 
-interface SiteRow {
+export interface SiteRow {
   /** The site's path. Empty for this orchestrator's own nodes, and null for unplaced instances. */
   readonly path: string | null;
   readonly condition: HealthCondition;
@@ -23,64 +40,90 @@ interface SiteRow {
   readonly reason: string;
   /** Absent if the row is derived from instances, because no site has reported them. */
   readonly reported?: { readonly site: SiteView; readonly service: SiteServiceView };
+  /** Absent if the site has no part in the rollout. */
+  readonly progress?: RolloutSiteView & { readonly wave: string };
 }
 
-const COLUMNS: readonly TableColumn<SiteRow>[] = [
+const SITE_COLUMNS: readonly TableColumn<SiteRow>[] = [
   {
     title: 'Site',
-    width: '18%',
+    width: '12%',
     value: nameOf,
     cell: (row) => (row.path ? <a href={clusterHref(row.path)}>{row.path}</a> : nameOf(row)),
   },
-  stateColumn(({ condition }) => condition),
+  { ...stateColumn<SiteRow>(({ condition }) => condition), width: '6.5rem' },
   {
     title: 'Ready',
-    width: '4.5rem',
+    width: '4rem',
     value: ({ ready, wanted }) => ready - wanted,
     cell: ({ ready, wanted, reported }) =>
-      reported?.site.state === 'offline' ? '?' : `${ready} of ${wanted}`,
+      reported?.site.state === 'offline' ? '?' : wanted + ready > 0 && `${ready} of ${wanted}`,
   },
-  { title: 'Version', width: '4.5rem', value: ({ version }) => version },
   {
-    title: 'Reason',
-    wraps: true,
-    value: ({ reason }) => reason,
-    cell: ({ reason, reported }) =>
-      reported?.site.state === 'offline' ? (
+    title: 'Running',
+    width: '6.5rem',
+    value: ({ progress, version }) =>
+      progress && ['', `${progress.version}`].includes(version)
+        ? versionWithCommit(progress)
+        : version,
+  },
+];
+
+const REASON_COLUMN: TableColumn<SiteRow> = {
+  title: 'Reason',
+  wraps: true,
+  value: ({ progress, reason }) => `${reason} ${progress?.reason ?? ''}`,
+  cell: ({ condition, progress, reason, reported }) => {
+    if (reported?.site.state === 'offline')
+      return (
         <>
           {conditionAtSite(reported.service, reported.site).label}{' '}
           <LastContact site={reported.site} />
           {reason && `: ${reason}`}
         </>
-      ) : (
-        reason
-      ),
+      );
+    // A pin or a wave must not hide why the site itself is in trouble.
+    const isOwnFirst = reason !== '' && isProblem(condition.health);
+    return progress?.reason && !isOwnFirst ? <SiteReason {...progress} /> : reason;
   },
-  {
-    title: 'Actions',
-    width: '13rem',
-    value: () => '',
-    cell: ({ reported }) => reported && <ServiceAtSiteActions {...reported} />,
-  },
-];
+};
 
 interface SiteTableProps {
-  readonly service: ServiceView;
-  readonly instances: readonly InstanceView[];
+  readonly rows: readonly SiteRow[];
+  /** Null for a service of a parent or of an application, and until the response has arrived. */
+  readonly rollout: RolloutView | null;
+  readonly history: ReleaseHistory;
+  /** Adds the buttons that operate the row's service at its site. */
+  readonly hasLifecycle?: boolean;
 }
 
-export function SiteTable({ service, instances }: SiteTableProps) {
-  const reported = reportedRows(service);
-  const covered = new Set(reported.map(({ path }) => path?.split('/', 1)[0]));
-  const others = groupInstances(instances, siteOf).filter(({ key }) => !key || !covered.has(key));
-  const rows = [...reported, ...others.map(rowOfInstances)].sort(
+export function SiteTable({ hasLifecycle, history, rollout, rows: own }: SiteTableProps) {
+  const rows = (rollout ? withProgress(own, rollout) : own).toSorted(
     (a, b) => urgencyOf(b) - urgencyOf(a),
   );
+  const hasPins = rollout !== null && mayPin(rollout);
+  const actions: TableColumn<SiteRow> = {
+    title: 'Actions',
+    width: hasLifecycle ? '14.5rem' : '5rem',
+    value: () => '',
+    cell: ({ progress, reported }) => (
+      <span class="row-actions">
+        {hasLifecycle && reported && <ServiceAtSiteActions {...reported} />}
+        {hasPins && progress && <PinButton rollout={rollout} site={progress} history={history} />}
+      </span>
+    ),
+  };
+  const hasActions = hasPins || (hasLifecycle && rows.some(({ reported }) => reported));
   return (
     <Table
       label="sites"
       rows={rows}
-      columns={reported.length > 0 ? COLUMNS : COLUMNS.slice(0, -1)}
+      columns={[
+        ...SITE_COLUMNS,
+        ...(rollout ? rolloutColumns(rollout) : []),
+        REASON_COLUMN,
+        ...(hasActions ? [actions] : []),
+      ]}
       keyOf={({ path }) => path ?? '/'}
       empty={<Empty title="Not running anywhere" />}
       isPaged
@@ -88,9 +131,55 @@ export function SiteTable({ service, instances }: SiteTableProps) {
   );
 }
 
+function rolloutColumns({ kind, name, version, waves }: RolloutView): TableColumn<SiteRow>[] {
+  const wantedAt = ({ path, progress }: SiteRow) =>
+    progress?.pinnedTo ??
+    findSite(path ?? '')?.releases?.find((one) => one.kind === kind && one.name === name)?.wanted ??
+    version;
+  return [
+    { title: 'Wanted', width: '4.25rem', value: wantedAt },
+    {
+      title: 'Rollout',
+      width: '6.5rem',
+      value: ({ progress }) => (progress ? `${progress.state} ${progress.wave}` : ''),
+      cell: ({ progress }) =>
+        progress && (
+          <>
+            <Badge {...rolloutCondition(progress)} />{' '}
+            {waves.length > 1 && <span class="muted">{progress.wave}</span>}
+          </>
+        ),
+    },
+  ];
+}
+
+/** Adds each site's part in the rollout, and the sites that do not run anything of it yet. */
+function withProgress(rows: readonly SiteRow[], { waves }: RolloutView): SiteRow[] {
+  const byName = new Map(rows.map((row) => [nameOf(row), row]));
+  for (const { name: wave, sites } of waves)
+    for (const site of sites) {
+      const row = byName.get(site.name) ?? rowOfAbsent(site);
+      byName.set(site.name, { ...row, progress: { ...site, wave } });
+    }
+  return [...byName.values()];
+}
+
+function rowOfAbsent(site: RolloutSiteView): SiteRow {
+  const path = site.name === status.value?.name ? '' : site.name;
+  return { path, condition: rolloutCondition(site), ready: 0, wanted: 0, version: '', reason: '' };
+}
+
 /** Healthy sites come last, even after those where the service is stopped. */
-export function urgencyOf({ condition: { health } }: Pick<SiteRow, 'condition'>): number {
-  return health === 'good' ? -1 : severityOf(health);
+export function urgencyOf({ condition, progress }: SiteRow): number {
+  const rank = ({ health }: HealthCondition) => (health === 'good' ? -1 : severityOf(health));
+  return Math.max(rank(condition), progress ? rank(rolloutCondition(progress)) : -1);
+}
+
+export function rowsOfService(service: ServiceView, instances: readonly InstanceView[]): SiteRow[] {
+  const reported = reportedRows(service);
+  const covered = new Set(reported.map(({ path }) => path?.split('/', 1)[0]));
+  const others = groupInstances(instances, siteOf).filter(({ key }) => !key || !covered.has(key));
+  return [...reported, ...others.map(rowOfInstances)];
 }
 
 function reportedRows({ name: shown, owner }: ServiceView): SiteRow[] {

@@ -1,9 +1,11 @@
 /** The versions of a service. During a rollout, instances move from one row to the next. */
 import type { InstanceView, VersionView } from '../../../../src/core/model/views/views.ts';
+import { Age } from '../../components/age.tsx';
 import { stateColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { Commit } from '../applications/git-source.tsx';
 import { versionCondition } from '../applications/versions.ts';
 import { groupInstances } from './sites.ts';
 
@@ -11,6 +13,10 @@ interface VersionTableProps {
   /** The service's versions, oldest first. */
   readonly versions: readonly VersionView[];
   readonly instances: readonly InstanceView[];
+}
+
+function describeChange({ change, reason }: VersionView): string {
+  return [change, reason].filter(Boolean).join('; ');
 }
 
 export function VersionTable({ versions, instances }: VersionTableProps) {
@@ -42,7 +48,16 @@ export function VersionTable({ versions, instances }: VersionTableProps) {
     {
       title: 'Change',
       wraps: true,
-      value: ({ change, reason }) => [change, reason].filter(Boolean).join('; '),
+      value: describeChange,
+      cell: (version) => (
+        <>
+          {describeChange(version)}{' '}
+          <span class="muted">
+            {version.author && `by ${version.author}`} <Age sinceMs={version.createdAtMs} /> ago
+          </span>
+          {version.cause === 'apply' && version.commit && <Commit {...version.commit} />}
+        </>
+      ),
     },
   ];
   return (

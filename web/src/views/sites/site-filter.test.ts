@@ -21,6 +21,8 @@ test.each([
   ['', ['country=at', 'country=de', 'size=large'], 'graz bonn'],
   ['', ['country'], ''],
   ['printer POS', [], 'linz'],
+  ['offline', [], 'ulm'],
+  ['not joined', [], 'jena'],
   ['large', ['country=de'], 'bonn'],
 ])('the search %j with the labels %j finds: %s', (search, labels, expected) => {
   const found = filterSites(SITES, search, labels);

@@ -53,5 +53,6 @@ export function filterSites(
 
 function searchedText(site: SiteView): string {
   const names = [site, ...site.nodes, ...site.services].map(({ name }) => name);
-  return [...names, ...labelsOfSite(site), site.software, site.reason].join(' ').toLowerCase();
+  const facts = [siteCondition(site).label, site.software, site.reason];
+  return [...names, ...labelsOfSite(site), ...facts].join(' ').toLowerCase();
 }
