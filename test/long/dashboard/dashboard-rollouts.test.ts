@@ -37,9 +37,9 @@ test('the page follows a rollout, and --wait ends at a window that is hours away
   await untilSite(/graz.*1 \([\da-f]{8}\)1active/);
   const log = await reachSecondWave(fleet);
   expect(log).toMatch(/application\/shop: the maintenance window of linz opens in \dh/);
-  await untilSite(/graz.*2 \([\da-f]{8}\)2active early/);
-  await untilSite(/linz.*1 \([\da-f]{8}\)2staged early.*maintenance window.*\(in \dh/);
-  await untilSite(/ulm.*staged shops.*released/);
+  await untilSite(/graz.*2 \([\da-f]{8}\)2active in wave early/);
+  await untilSite(/linz.*1 \([\da-f]{8}\)2staged in wave early.*maintenance window.*\(in \dh/);
+  await untilSite(/ulm.*staged in wave shops.*released/);
   await untilSite(/bonn.*pinned to version 1/);
   expect(await findAccessibilityProblems(page)).toEqual([]);
 });

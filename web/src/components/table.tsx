@@ -164,7 +164,8 @@ interface HeadingProps<Row> {
 }
 
 function Heading<Row>({ column, sorting, setSorting }: HeadingProps<Row>) {
-  const { title, width, isOptional } = column;
+  const { title, isOptional } = column;
+  const width = isPhone.value ? undefined : column.width;
   const direction = sorting?.isDescending ? 'descending' : 'ascending';
   const order = sorting?.title === title ? direction : undefined;
   return (

@@ -54,7 +54,7 @@ export function excerptOfDifference(text: string, other: string): string {
   const lineEnd = `${text}\n`.indexOf('\n', text.length - tail);
   const end = Math.min(lineEnd, text.length - tail + CONTEXT_LENGTH);
   const excerpt = `${start > 0 ? '...' : ''}${text.slice(start, end)}`;
-  return shortened(end < text.length ? `${excerpt}...` : excerpt).toWellFormed();
+  return shortened(end < text.length ? `${excerpt}...` : excerpt);
 }
 
 function compare(before: unknown, after: unknown, place: Place, changes: FieldChange[]): void {

@@ -5,6 +5,7 @@ import type {
 } from '../../../../src/services/applications/core/view-schema.ts';
 import './applications.css';
 import { describeCause } from '../../../../src/cli/texts/services.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -12,7 +13,12 @@ import { Commit } from './git-source.tsx';
 import { versionCondition } from './versions.ts';
 
 export function ApplicationHistory({ application }: { readonly application: ApplicationView }) {
-  const { versions } = application;
+  // The watch sends new rows at once, but not a verdict that follows from a halt or a report.
+  const path = `/v1/applications/${encodeURIComponent(application.name)}`;
+  const polled = usePolling<ApplicationView>(application.owner === 'user' ? path : null).value;
+  const isCurrent =
+    polled?.versions.at(-1)?.createdAtMs === application.versions.at(-1)?.createdAtMs;
+  const { versions } = (isCurrent && polled) || application;
   if (versions.length === 0) return <Empty title="No history" />;
   return (
     <ol class="card history" aria-label="History">

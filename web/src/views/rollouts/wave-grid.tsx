@@ -8,7 +8,7 @@ import { nowMs } from '../../state/clock.ts';
 import { type RolloutWave, rolloutCondition, sortByAttention } from './rollouts.ts';
 
 /** The type keeps this equal to the schema's constant, whose import would also load zod. */
-const NOT_UPDATED: typeof import('../../../../src/core/model/rollouts/view-schema.ts').NOT_UPDATED =
+export const NOT_UPDATED: typeof import('../../../../src/core/model/rollouts/view-schema.ts').NOT_UPDATED =
   'not updated';
 
 export function WaveSection({ name, sites, state, untilMs }: RolloutWave) {
@@ -37,7 +37,7 @@ export function WaveSection({ name, sites, state, untilMs }: RolloutWave) {
 function SiteMarks({ sites }: Pick<RolloutWave, 'sites'>) {
   const states = new Set(sortByAttention(sites).map(({ state }) => state));
   return (
-    <div class="section">
+    <div class="wave-sites">
       <div class="wave-marks" aria-hidden="true">
         {sites.map(({ name, reason, state }) => {
           const { health } = rolloutCondition({ state });

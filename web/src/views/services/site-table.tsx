@@ -24,7 +24,7 @@ import { status } from '../../state/live.ts';
 import { clusterHref, findSite, sites } from '../../state/places.ts';
 import { mayPin, PinButton } from '../rollouts/pin-button.tsx';
 import { rolloutCondition, versionWithCommit } from '../rollouts/rollouts.ts';
-import { SiteReason } from '../rollouts/wave-grid.tsx';
+import { NOT_UPDATED, SiteReason } from '../rollouts/wave-grid.tsx';
 import { ServiceAtSiteActions } from '../sites/service-at-site.tsx';
 import { siteCondition } from '../sites/site-filter.ts';
 import { conditionAtSite, LastContact } from '../sites/site-parts.tsx';
@@ -47,11 +47,11 @@ export interface SiteRow {
 const SITE_COLUMNS: readonly TableColumn<SiteRow>[] = [
   {
     title: 'Site',
-    width: '12%',
+    width: '8rem',
     value: nameOf,
     cell: (row) => (row.path ? <a href={clusterHref(row.path)}>{row.path}</a> : nameOf(row)),
   },
-  { ...stateColumn<SiteRow>(({ condition }) => condition), width: '6.5rem' },
+  { ...stateColumn<SiteRow>(({ condition }) => condition), width: '7rem' },
   {
     title: 'Ready',
     width: '4rem',
@@ -104,7 +104,7 @@ export function SiteTable({ hasLifecycle, history, rollout, rows: own }: SiteTab
   const hasPins = rollout !== null && mayPin(rollout);
   const actions: TableColumn<SiteRow> = {
     title: 'Actions',
-    width: hasLifecycle ? '14.5rem' : '5rem',
+    width: hasLifecycle ? '16rem' : '5rem',
     value: () => '',
     cell: ({ progress, reported }) => (
       <span class="row-actions">
@@ -121,7 +121,7 @@ export function SiteTable({ hasLifecycle, history, rollout, rows: own }: SiteTab
       columns={[
         ...SITE_COLUMNS,
         ...(rollout ? rolloutColumns(rollout) : []),
-        REASON_COLUMN,
+        { ...REASON_COLUMN, width: hasLifecycle && rollout ? '12rem' : '20rem' },
         ...(hasActions ? [actions] : []),
       ]}
       keyOf={({ path }) => path ?? '/'}
@@ -140,13 +140,15 @@ function rolloutColumns({ kind, name, version, waves }: RolloutView): TableColum
     { title: 'Wanted', width: '4.25rem', value: wantedAt },
     {
       title: 'Rollout',
-      width: '6.5rem',
+      width: '7rem',
       value: ({ progress }) => (progress ? `${progress.state} ${progress.wave}` : ''),
       cell: ({ progress }) =>
         progress && (
           <>
             <Badge {...rolloutCondition(progress)} />{' '}
-            {waves.length > 1 && <span class="muted">{progress.wave}</span>}
+            {waves.length > 1 && progress.wave !== NOT_UPDATED && (
+              <span class="muted">in wave {progress.wave}</span>
+            )}
           </>
         ),
     },
