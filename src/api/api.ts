@@ -60,6 +60,7 @@ import { clusterApiRoutes } from './routes/cluster-api.ts';
 import { instanceRoutes } from './routes/instances.ts';
 import { joiningRoutes } from './routes/joining.ts';
 import { loginRoute } from './routes/login.ts';
+import { logSearchRoute } from './routes/logs.ts';
 import { readingRoutes } from './routes/readings.ts';
 import { replicaRoutes } from './routes/replicas.ts';
 import { resourceRoutes } from './routes/resources.ts';
@@ -204,6 +205,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   resolveRoute(routes);
   applyRoutes(routes);
   instanceRoutes(routes, context);
+  logSearchRoute(routes, context);
   rebalanceRoute(routes);
   readingRoutes(routes);
   childRoutes(routes, context);

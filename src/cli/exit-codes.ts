@@ -18,7 +18,8 @@ export const EXIT_CODES = {
   timedOut: { code: 6, meaning: '--timeout reached' },
   pending: {
     code: 7,
-    meaning: '--wait: a site is offline or pinned, or the rollout is paused or waits',
+    meaning:
+      '--wait: a site is offline or pinned, or the rollout is paused or waits; logs: a site or node did not answer',
   },
   interrupted: { code: 130, meaning: 'interrupted by Ctrl-C' },
 } as const satisfies Record<string, { code: number; meaning: string }>;

@@ -73,7 +73,7 @@ export function testDriver(
       openLatencyProbe: async () =>
         new MemoryLatencyProbe(() => ({ connected: [], roundTrips: [] })),
       startNotes: { read: () => ({ crashes: new Map(), unready: new Set() }), write: nothing },
-      removedOutputs: { keep: async () => undefined, read: () => null },
+      removedOutputs: { keep: async () => undefined, ids: () => [], read: () => null },
       services: {
         connect: () => Promise.reject(new Error('no service is used')),
         forget: nothing,

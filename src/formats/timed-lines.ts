@@ -2,6 +2,7 @@
  * Output in which each line begins with its time and a space: `2026-03-01T12:00:00.000Z ready`.
  * Runtimes return it for `LogQuery.timestamps`, and nodes store it for ended instances.
  */
+import { limits } from '../core/base/limits/limits.ts';
 
 const NEWLINE = 0x0a;
 const TIMESTAMP_BYTES = formatTimestamp(0).length;
@@ -11,6 +12,57 @@ export const MISSING_OUTPUT = '[tendril: some output may be missing here]\n';
 
 export function formatTimestamp(atMs: number): Buffer {
   return Buffer.from(`${new Date(atMs).toISOString()} `);
+}
+
+export interface TimedLine {
+  readonly atMs: number;
+  /** Without the line feed. */
+  readonly text: string;
+}
+
+export function isGap({ text }: TimedLine): boolean {
+  return text.length === MISSING_OUTPUT.length - 1 && MISSING_OUTPUT.startsWith(text);
+}
+
+/** Yields batches of lines. A line above `limits.logLineBytes` may become several. */
+export async function* parseTimedLines(
+  timed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<readonly TimedLine[]> {
+  const decoder = new TextDecoder();
+  let rest = '';
+  const parse = (line: string): TimedLine => ({
+    atMs: Math.max(0, Date.parse(line.slice(0, TIMESTAMP_BYTES - 1)) || 0),
+    text: line.slice(TIMESTAMP_BYTES),
+  });
+  for await (const chunk of timed)
+    for (let at = 0; at < chunk.length; at += limits.logLineBytes) {
+      const bytes = chunk.subarray(at, at + limits.logLineBytes);
+      const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n');
+      rest = lines.pop() ?? '';
+      if (rest.length > TIMESTAMP_BYTES + limits.logLineBytes) {
+        lines.push(rest);
+        rest = rest.slice(0, TIMESTAMP_BYTES);
+      }
+      yield lines.map(parse);
+    }
+  if (rest.length > TIMESTAMP_BYTES) yield [parse(rest)];
+}
+
+/**
+ * Returns the whole lines of `older` that precede the output that begins with `newer`. The two
+ * overlap while an instance is being removed, or if a crash has interrupted its removal.
+ */
+export function linesBefore(older: Uint8Array, newer: Uint8Array): Buffer {
+  const bytes = Buffer.from(older.buffer, older.byteOffset, older.length);
+  const firstLine = newer.subarray(0, newer.indexOf(NEWLINE) + 1 || newer.length);
+  const at = firstLine.length > TIMESTAMP_BYTES ? bytes.indexOf(firstLine) : -1;
+  if (at >= 0) return bytes.subarray(0, at);
+  return (bytes.at(-1) ?? NEWLINE) === NEWLINE ? bytes : Buffer.concat([bytes, Buffer.of(NEWLINE)]);
+}
+
+/** Returns the line that marks a gap before `timed`, with the time of its first line. */
+export function gapBefore(timed: Uint8Array): Buffer {
+  return Buffer.concat([timed.subarray(0, TIMESTAMP_BYTES), Buffer.from(MISSING_OUTPUT)]);
 }
 
 /** Selects output lines. The fields have the same meaning as in `LogQuery`. */

@@ -4,13 +4,22 @@
  */
 export interface RemovedOutputs {
   /**
-   * Keeps `output` for `limits.removedOutputMs`, evicting the oldest outputs if necessary. Failures
-   * are ignored, because an instance that has filled the disk must still be removed.
+   * Adds `output` to what is kept under this id, for `limits.removedOutputMs`, evicting the oldest
+   * outputs if necessary. Failures are ignored, because an instance that has filled the disk must
+   * still be removed.
    */
-  keep(id: string, output: Uint8Array): Promise<void>;
+  keep(id: string, output: Uint8Array, gaps?: OutputGaps): Promise<void>;
+  /** The ids that have output, in the order of their removal. */
+  ids(): readonly string[];
   /**
    * Returns the instance's saved output, or null if there is none or it has expired or been
    * evicted.
    */
   read(id: string): Uint8Array | null;
+}
+
+/** Where output is missing, which is marked with `MISSING_OUTPUT`. */
+export interface OutputGaps {
+  readonly atStart: boolean;
+  readonly atEnd: boolean;
 }

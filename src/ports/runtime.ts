@@ -225,6 +225,11 @@ export interface LogQuery {
   readonly timestamps?: boolean | undefined;
   /** Returns only the output of earlier runs that have exited. Cannot be combined with `follow`. */
   readonly previous?: boolean | undefined;
+  /** Only the lines that match this pattern. The node applies it, not the runtime. */
+  readonly grep?: string | undefined;
+  readonly ignoreCase?: boolean | undefined;
+  /** Called if the selected output may have begun earlier than what the runtime still has. */
+  readonly onDiscarded?: (() => void) | undefined;
   readonly signal: AbortSignal;
   /**
    * Aborts when the program has exited for good, which also ends `follow` after the last output.
@@ -309,6 +314,8 @@ export interface InstanceArchives {
 
 export interface RuntimeListener {
   exited(id: string, exit: RuntimeExit): void;
+  /** Called before the runtime deletes the output of an instance that stays. Never rejects. */
+  keepOutput?(id: string): Promise<void>;
 }
 
 export interface Runtime {

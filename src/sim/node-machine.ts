@@ -162,7 +162,7 @@ export function newAgent(
       loadUserSockets: () => Promise.reject(new Error('simulated nodes have no sockets')),
       openLatencyProbe: async () => new MemoryLatencyProbe(({ ports }) => host.usersOf(ports)),
       ...createMemoryFiles(host, clock),
-      removedOutputs: { keep: async () => undefined, read: () => null },
+      removedOutputs: { keep: async () => undefined, ids: () => [], read: () => null },
       hostPorts: new SimulatedHostPorts(host),
       secrets: noSecrets,
       volumes: noVolumeFolders,

@@ -49,7 +49,7 @@ const rules: Readonly<Record<string, Rule>> = {
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
   formats: {
     modules: ['core/base', 'core/model'],
-    packages: ['zod/mini', 'ws', 'yaml'],
+    packages: ['zod/mini', 're2js', 'ws', 'yaml'],
     node: true,
   },
   io: {

@@ -23,6 +23,7 @@ import type { ImageTransfers, ImageTransfersComponents } from './images/image-tr
 
 interface ContainerCreatorComponents extends ImageTransfersComponents {
   readonly imageVolumes: ImageVolumes;
+  readonly keepOutput: (id: string) => Promise<void>;
 }
 
 /**
@@ -82,6 +83,7 @@ export class ContainerCreator {
       const isSameImage = present.Image === outcome.imageId || present.State.Status !== 'created';
       if (isSame && isSameImage && (await this.#compare(outcome.config, present)).length === 0)
         return adopted;
+      await this.#components.keepOutput(id);
       this.#instances.delete(id);
       await engine.removeContainer(present.Id);
     }

@@ -1,5 +1,6 @@
 /** Reads an instance's output from the engine, across all runs of its container. */
 
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { selectLines } from '../../formats/timed-lines.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -10,6 +11,9 @@ import type { EngineApi } from './engine/engine-api.ts';
 import type { InstanceQueue } from './instance-queue.ts';
 
 type Container = NonNullable<Awaited<ReturnType<EngineApi['inspectContainer']>>>;
+
+/** What Docker's log file needs for a line, in addition to its text and a timestamp of ours. */
+const STORED_BYTES_PER_LINE = 50;
 
 export interface ContainerLogsComponents {
   readonly clock: Clock;
@@ -46,7 +50,7 @@ export async function* readContainerLogs(
       const endedBefore = instances.get(id)?.endedAt;
       const hasTerminal = container.Config.Tty;
       const selection = { follow, since, tailLines, timestamps, hasTerminal, signal };
-      yield* (await engine.containerLogs(containerId, selection)) ?? [];
+      yield* noteRotation((await engine.containerLogs(containerId, selection)) ?? [], query);
       if (!follow) return;
       tailLines = undefined;
       const readUntil = toSeconds(clock.nowMs());
@@ -86,5 +90,29 @@ async function* readEndedRuns(
     until: runs(State.Status) ? toSeconds(betweenMs) : undefined,
     signal,
   });
-  yield* selectLines(timed ?? [], { tailLines, timestamps });
+  yield* selectLines(noteRotation(timed ?? [], query), { tailLines, timestamps });
+}
+
+/**
+ * The engine does not say whether it has deleted a log file. That is possible only if the output
+ * that it returns fills a file.
+ */
+async function* noteRotation(
+  output: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { onDiscarded }: LogQuery,
+): AsyncGenerator<Uint8Array> {
+  if (!onDiscarded) return yield* output;
+  let storedBytes = 0;
+  for await (const chunk of output) {
+    for (const byte of chunk) storedBytes += storedSizeOf(byte);
+    yield chunk;
+  }
+  if (storedBytes >= limits.instanceLogBytes) onDiscarded();
+}
+
+/** The file is JSON, in which Docker also escapes `&`, `<` and `>`. */
+function storedSizeOf(byte: number): number {
+  if (byte === 0x0a) return STORED_BYTES_PER_LINE;
+  if (byte < 0x20 || byte === 0x26 || byte === 0x3c || byte === 0x3e) return 6;
+  return byte === 0x22 || byte === 0x5c ? 2 : 1;
 }

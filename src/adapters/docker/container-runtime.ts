@@ -155,11 +155,12 @@ export class ContainerRuntime implements Runtime {
       hasContainer: async (id) =>
         (await this.#engine.inspectContainer(containerName(init.node, id))) !== null,
     });
-    const own = { engine: this.#engine, imageVolumes: this.#imageVolumes };
+    const keepOutput = async (id: string) => this.#listener.keepOutput?.(id);
+    const own = { engine: this.#engine, imageVolumes: this.#imageVolumes, keepOutput };
     this.#creator = new ContainerCreator({ ...components, ...own }, this.#instances);
     this.#networks = new ContainerNetworks(this.#engine, init, components.listServers);
     const known = { engine: this.#engine, instances: this.#instances, queue: this.#queue };
-    this.#shared = new SharedNetworks(known, init.node);
+    this.#shared = new SharedNetworks({ ...known, keepOutput }, init.node);
     this.#watch = new EngineWatch(
       { clock: components.clock, engine: this.#engine },
       {
@@ -521,6 +522,7 @@ export class ContainerRuntime implements Runtime {
       if (outcome.kind === 'started') break;
       this.#instances.delete(instance.id);
       if (outcome.kind === 'refused') {
+        await this.#listener.keepOutput?.(instance.id);
         await this.#engine.removeContainer(instance.containerId);
         throw startRefusal(outcome.message);
       }

@@ -5,12 +5,18 @@
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { ClockHistory } from '../../core/base/clock-history.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import {
+  formatTimestamp,
+  gapBefore,
+  linesBefore,
+  MISSING_OUTPUT,
+} from '../../formats/timed-lines.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
+import type { OutputGaps, RemovedOutputs } from '../../ports/removed-outputs.ts';
 
 interface KeptFile {
   readonly bytes: number;
@@ -36,13 +42,12 @@ export class FileRemovedOutputs implements RemovedOutputs {
     this.#scheduleExpiry();
   }
 
-  keep(id: string, output: Uint8Array): Promise<void> {
+  keep(id: string, added: Uint8Array, gaps?: OutputGaps): Promise<void> {
     const path = this.#pathOf(id);
     return this.#queue.run(async () => {
-      // A file for this id may already exist, because an orchestrator that has lost its state
-      // reuses ids.
-      if (this.#files.has(path)) await this.#remove(path);
-      if (output.length === 0) return;
+      if (added.length === 0 && !gaps?.atEnd) return;
+      const output = this.#join(this.read(id) ?? new Uint8Array(0), added, gaps);
+      this.#files.delete(path);
       this.#files.set(path, { bytes: output.length, keptMs: this.#clock.nowMs() });
       await this.#removeOld();
       try {
@@ -53,6 +58,10 @@ export class FileRemovedOutputs implements RemovedOutputs {
         await this.#remove(path);
       }
     });
+  }
+
+  ids(): readonly string[] {
+    return [...this.#files.keys()].map((path) => basename(path, '.txt'));
   }
 
   read(id: string): Uint8Array | null {
@@ -67,6 +76,21 @@ export class FileRemovedOutputs implements RemovedOutputs {
     this.#isClosed = true;
     this.#cancelTimer();
     await this.#queue.run(async () => undefined);
+  }
+
+  /** An id has earlier output if its program or its container was replaced. */
+  #join(earlier: Uint8Array, added: Uint8Array, gaps: OutputGaps | undefined): Uint8Array {
+    const newer = gaps?.atStart && added.length > 0 ? [gapBefore(added), added] : [added];
+    let output: Buffer = Buffer.concat([linesBefore(earlier, added), ...newer]);
+    if (gaps?.atEnd) {
+      const gap = [formatTimestamp(this.#clock.nowMs()), Buffer.from(MISSING_OUTPUT)];
+      output = Buffer.concat([linesBefore(output, new Uint8Array(0)), ...gap]);
+    }
+    const excess = output.length - limits.removedOutputBytes;
+    if (excess <= 0) return output;
+    // Cut at a line break, because a line without its beginning has no timestamp.
+    const rest = output.subarray(output.indexOf('\n', excess - 1) + 1 || output.length);
+    return Buffer.concat([gapBefore(rest.length > 0 ? rest : output), rest]);
   }
 
   #pathOf(id: string): string {

@@ -32,6 +32,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest, RevocationRequest } from '../../core/model/requests.ts';
 import type { RecordedAction, Sender } from '../../core/model/views/audit.ts';
+import type { LogSearch } from '../../core/model/views/log-search.ts';
 import { noticesOf } from '../../core/model/views/notices.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
@@ -45,6 +46,7 @@ import { partsOf } from '../../services/applications/core/member-requests.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
+import { type LogSearchOptions, searchChildren } from '../log-search.ts';
 import { visiblePreview, visibleService } from './environments.ts';
 import { formatActions, listForwardedActions } from './forwarded-actions.ts';
 import { forwardingHeaders } from './forwarding.ts';
@@ -275,6 +277,12 @@ export class UserBackend implements Omit<Backend, Internal> {
         this.#features.some((feature) => feature.mayReadLogsOn?.(this, id, node)));
     const query = { ...options, headersFor: this.#init.traceHeader };
     return backend.instanceLogs(id, query, isPossible ? node : undefined, isReadable);
+  }
+
+  searchLogs(search: LogSearch, options: LogSearchOptions) {
+    for (const key of search.service.split(',')) this.require('logs.read', scopeOfName(key));
+    const headersFor = this.#init.traceHeader;
+    return searchChildren(this.#backend, search, { ...options, headersFor });
   }
 
   children() {

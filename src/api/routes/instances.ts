@@ -6,6 +6,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
 import { nameSchema } from '../../core/model/spec/service.ts';
 import { instanceViewSchema } from '../../core/model/views/views.ts';
+import { compilePattern } from '../../formats/line-pattern.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { splitBelow } from '../child-clusters.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
@@ -36,6 +37,8 @@ const logsQuerySchema = z.strictObject({
   sinceMs: z.optional(integerText(10 ** 13)),
   timestamps: z.optional(flag),
   previous: z.optional(flag),
+  grep: z.optional(z.string()),
+  ignoreCase: z.optional(flag),
   /** For a finished task, the path to its node. */
   node: z.optional(boundedString(1024)),
 });
@@ -126,18 +129,22 @@ function logsRoute(api: Api, context: RouteContext): void {
         operationId: 'getInstanceLogs',
         summary: 'Returns the output of an instance as text',
         description:
-          'With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.',
+          'With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. grep, ignoreCase: only the lines that match, as for searchLogs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.',
         tags,
         params: instanceParamsSchema,
         querystring: logsQuerySchema,
         produces: ['text/plain'],
       },
-      config: { permission: 'logs.read', errors: ['not_found', 'conflict', 'unreachable'] },
+      config: {
+        permission: 'logs.read',
+        errors: ['not_found', 'conflict', 'unreachable'],
+      },
     },
     async (request, reply) => {
       const { follow = false, node, tail, ...selection } = request.query;
       if (follow && selection.previous) throw invalid('previous', 'cannot be combined with follow');
       const signal = context.streams.enter(reply);
+      if (selection.grep !== undefined) await compilePattern(selection.grep, selection.ignoreCase);
       const query = { ...selection, follow, tailLines: tail, signal };
       const logs = await request.backend.instanceLogs(request.params.id, query, node);
       await sendStream(reply, 200, { 'content-type': 'text/plain; charset=utf-8' }, logs, signal);

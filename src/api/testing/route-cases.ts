@@ -204,6 +204,7 @@ const WORK_ROWS = [
   row('GET /v1/instances', READERS),
   row('GET /v1/instances/:id', READERS, instance),
   row('GET /v1/instances/:id/logs', READERS, instance),
+  row('GET /v1/logs', READERS, { query: (subject) => `service=${fullNameOf(subject)}&grep=o` }),
   row('GET /v1/instances/:id/metrics', READERS, instance),
   row('POST /v1/instances/:id/migrate', WRITERS, { ...instance, body: {} }),
   row('POST /v1/instances/:id/unlock', WRITERS, instance),

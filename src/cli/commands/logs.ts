@@ -1,8 +1,9 @@
 /** `tendril logs INSTANCE | SERVICE | --node NODE` */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { parseDurationMs } from '../../core/base/duration.ts';
+import { formatDuration } from '../../core/base/duration.ts';
 import { ID_PATTERN } from '../../core/base/ids.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type LogOptions, nodeLogsPath } from '../../core/model/views/log-options.ts';
@@ -21,20 +22,27 @@ import {
   writeOutput,
 } from '../logs/log-printer.ts';
 import { findPreviousOf } from '../logs/previous-instances.ts';
-import { followService, showService } from '../logs/service-logs.ts';
+import { type SearchSelection, searchLogs, showSearch } from '../logs/search-logs.ts';
+import { followService } from '../logs/service-logs.ts';
+import { parseTime } from '../logs/time-options.ts';
 import { fateOf } from '../missing.ts';
 import { withInstance } from '../names/with-instance.ts';
 import { fullNameIn } from '../namespaces.ts';
-import { addExamples, wholeNumber } from '../options.ts';
+import { addExamples, durationOption, wholeNumber } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
+  readonly grep?: string;
+  readonly ignoreCase?: boolean;
   readonly tail?: number;
   /** In milliseconds since the Unix epoch. */
   readonly since?: number;
+  readonly until?: number;
   readonly timestamps?: boolean;
   readonly previous?: boolean;
+  readonly output?: 'text' | 'json';
+  readonly timeout?: number;
   readonly node?: string;
 }
 
@@ -42,84 +50,103 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('logs')
     .description(
-      'Shows the output of an instance, or of all instances of a service or an application. ' +
-        'A node keeps the last output of a stopped instance for a day. ' +
+      'Shows or searches the output of an instance, or of a service or an application at all sites. ' +
+        'With --grep, --since or --until, includes earlier releases and ended instances, whose last output a node keeps for a day. ' +
         'For a service, each line begins with the site and the instance, and -f includes new instances. ' +
+        'Exits with 7 if a site or a node did not answer. ' +
         "With --node, shows Tendril's own log on that node instead.",
     )
     .usage('[options] [name]')
     .argument(
       '[name...]',
       'instance, service, application or APPLICATION/SERVICE; if several exist: KIND/NAME',
-    )
-    .addOption(
-      new Option(
-        '--node <node>',
-        "show Tendril's own log on this node: n1, or SITE/NODE",
-      ).conflicts('previous'),
-    )
-    .option('-f, --follow', 'print new output until Ctrl-C')
-    .option('--tail <n>', 'start with the last N lines; also -n N', wholeNumber)
-    .option('--since <time>', 'only newer lines: 10m, or 2026-03-01T22:00', (text) =>
-      parseSince(text, shell.nowMs()),
-    )
-    .option('-t, --timestamps', 'begin each line with its time, in UTC')
-    .addOption(
-      new Option(
-        '-p, --previous',
-        'output from before the last restart, or from the replaced instance',
-      ).conflicts('follow'),
     );
+  for (const option of createOptions(shell)) command.addOption(option);
   addExamples(
     command,
     'tendril logs web-3 --tail 100',
     'tendril logs web -f',
-    'tendril logs shop/db',
-    'tendril logs pos --site ulm',
-    'tendril logs web --since 10m --timestamps',
+    'tendril logs shop/db --site ulm',
+    "tendril logs shop --grep 'timeout|refused' -i --since 2h",
+    "tendril logs shop --since 'yesterday 22:00' --until 06:00 -o json",
     'tendril logs web --previous -n 20',
     'tendril logs --node ulm/ulm --since 1h',
   ).action((words: string[], flags: LogsFlags, called: Command) => {
     const written = words.length > 0 ? words.join('/') : undefined;
-    const { follow = false, node, previous, since, tail, timestamps } = flags;
-    const selection = { previous, sinceMs: since, tail, timestamps };
+    const { follow = false, node } = flags;
+    const selection = selectionOf(flags);
     if (node !== undefined && written === undefined)
       return withClient(shell, called, (client) =>
         showNode(client, shell, node, { ...selection, follow }),
       );
     if (written === undefined || node !== undefined)
       throw new InvalidArgumentError('expected either an instance or a service, or --node');
-    const print = async (transport: ApiTransport, target: string) => {
-      const [client, name] = [new ApiClient(transport), expandMember(target)];
+    const print = async (transport: ApiTransport, word: string) => {
+      const [client, name] = [new ApiClient(transport), expandMember(word)];
       checkPrefix(name, ['instance', 'service', 'application']);
       const id = await findInstance(client, name);
-      if (id !== null) await (follow ? followInstance : showInstance)(client, shell, id, selection);
-      else
-        await (follow ? followService : showService)(
-          client,
-          shell,
-          await findTarget(client, [name]),
-          selection,
-        );
+      if (id !== null)
+        return (follow ? followInstance : showInstance)(client, shell, id, selection);
+      const target = await findTarget(client, [name]);
+      if (!follow) return showSearch(client, shell, target, selection);
+      // Have the pattern checked now, because the service may have no instance yet.
+      if (flags.grep !== undefined) await searchLogs(client, target, { ...selection, tail: 0 });
+      return followService(client, shell, target, selection);
     };
     return withTransport(shell, called, (transport) => withInstance(transport, written, print));
   });
 }
 
-/**
- * Parses `--since`, which is either a duration before now or a date. A date without a time zone is
- * in local time.
- */
-function parseSince(text: string, nowMs: number): number {
-  const durationMs = parseDurationMs(text);
-  if (durationMs !== null) return Math.max(0, Math.round(nowMs - durationMs));
-  // Append a time, because JavaScript parses a bare date as UTC rather than local time.
-  const written = text.length === 10 ? `${text}T00:00` : text;
-  const atMs = /^\d{4}-\d\d-\d\d[T ]\d/.test(written) ? Date.parse(written) : Number.NaN;
-  if (atMs >= 0) return atMs;
-  throw new InvalidArgumentError(
-    'Expected a duration such as 10m, or a time such as 2026-03-01T22:00.',
-  );
+function createOptions(shell: Shell): Option[] {
+  const time = (end: 'since' | 'until') => (text: string) => parseTime(text, shell.nowMs(), end);
+  return [
+    new Option('-f, --follow', 'print new output until Ctrl-C'),
+    new Option('--grep <pattern>', 'only lines that match this regular expression (RE2)')
+      .argParser(onePattern)
+      .conflicts('node'),
+    new Option('-i, --ignore-case', 'with --grep: ignore the case of letters'),
+    new Option(
+      '--since <time>',
+      'only lines from this time on: 10m, 14:30, yesterday or 2026-03-01T22:00',
+    ).argParser(time('since')),
+    new Option('--until <time>', 'only lines up to this time')
+      .argParser(time('until'))
+      .conflicts(['follow', 'node']),
+    new Option('--tail <n>', 'the last N matching lines of each instance; also -n N').argParser(
+      wholeNumber,
+    ),
+    new Option('-t, --timestamps', 'begin each line with its time, in UTC'),
+    new Option(
+      '-p, --previous',
+      'output from before the last restart, or from the replaced instance',
+    ).conflicts(['follow', 'node']),
+    new Option('-o, --output <format>', 'output format').choices(['text', 'json']),
+    new Option('--timeout <duration>', 'how long to wait for sites and nodes (default: 20s)')
+      .argParser(durationOption)
+      .conflicts(['follow', 'node']),
+    new Option('--node <node>', "show Tendril's own log on this node: n1, or SITE/NODE"),
+  ];
+}
+
+function onePattern(text: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError("Expected one pattern, such as 'a|b'.");
+  return text;
+}
+
+function selectionOf(flags: LogsFlags): SearchSelection {
+  const { grep, ignoreCase, previous, since, tail, timeout, timestamps, until } = flags;
+  const isJson = flags.output === 'json';
+  if (isJson && (flags.follow || flags.node !== undefined))
+    throw new InvalidArgumentError('-o json cannot be combined with --follow or --node');
+  if (ignoreCase && grep === undefined) throw new InvalidArgumentError('-i needs --grep');
+  if (since !== undefined && until !== undefined && since > until)
+    throw new InvalidArgumentError('--until is earlier than --since');
+  if (timeout === 0 || (timeout ?? 0) > limits.logSearchMaxMs)
+    throw new InvalidArgumentError(
+      `--timeout must be between 1ms and ${formatDuration(limits.logSearchMaxMs)}`,
+    );
+  const times = { sinceMs: since, untilMs: until, withinMs: timeout };
+  return { grep, ignoreCase, isJson, previous, tail, timestamps, ...times };
 }
 
 /** Prints Tendril's own log on a node. `written` is a name or a path, such as `ulm/till-1`. */
@@ -190,14 +217,20 @@ async function showInstance(
   client: ApiClient,
   shell: Shell,
   id: string,
-  selection: LogSelection,
+  selection: SearchSelection,
 ): Promise<void> {
+  const { grep, isJson, untilMs } = selection;
   const { cluster, id: shown } = selection.previous
     ? await findPreviousOf(client, id)
     : { cluster: [], id };
   if (shown !== id) shell.stderr.write(`${id} has not restarted. It replaced ${shown}:\n`);
+  const path = [...client.transport.cluster, ...cluster];
+  if (isJson || (grep ?? untilMs) !== undefined)
+    return inCluster(client, path, (site) =>
+      showSearch(site, shell, { kind: 'instance', name: shown }, selection),
+    );
   let isSilent = true;
-  await inCluster(client, [...client.transport.cluster, ...cluster], async (site) => {
+  await inCluster(client, path, async (site) => {
     for await (const bytes of site.logs(shown, { ...selection, follow: false })) {
       isSilent = false;
       await writeOutput(shell.stdout, bytes);

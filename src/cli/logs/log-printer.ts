@@ -1,5 +1,6 @@
 /** Prints logs, and marks each line of a service with the site and the instance that wrote it. */
 import { once } from 'node:events';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { LogOptions } from '../../core/model/views/log-options.ts';
 import type { ApiClient } from '../api/api-client.ts';
@@ -11,14 +12,11 @@ import { type Output, printable, type Shell, wantsColour } from '../shell.ts';
 export type LogSelection = Omit<LogOptions, 'follow'>;
 
 /** One piece of an instance's log: a line, its end, or the error that ended it early. */
-export type LogPiece = { readonly label: string } & (
+type LogPiece = { readonly label: string } & (
   | { readonly type: 'line'; readonly line: string }
   | { readonly type: 'end' }
   | { readonly type: 'error'; readonly error: CodedError }
 );
-
-/** A longer line is split into pieces, so that it cannot exhaust memory. */
-const LINE_CHARACTERS_MAX = 64 * 1024;
 
 export class LogPrinter {
   readonly shell: Shell;
@@ -53,7 +51,7 @@ export async function* entriesOf(
     for await (const chunk of output) {
       const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
       rest = lines.pop() ?? '';
-      if (rest.length > LINE_CHARACTERS_MAX) {
+      if (rest.length > limits.logLineBytes) {
         lines.push(rest);
         rest = '';
       }

@@ -1,4 +1,4 @@
-/** Finds the instances whose output `logs --previous` shows. */
+/** Finds the instance whose output `logs INSTANCE --previous` shows. */
 
 import { assignmentIdOf } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -10,7 +10,7 @@ import { HintedError } from '../hinted-error.ts';
 import { keyOfService, locateInstance } from '../texts/services.ts';
 
 /** An instance with previous output, and the path of its cluster below the client's. */
-export interface PreviousOutput {
+interface PreviousOutput {
   readonly cluster: readonly string[];
   readonly id: string;
 }
@@ -27,21 +27,6 @@ export async function findPreviousOf(client: ApiClient, id: string): Promise<Pre
   const previous = (await findPrevious(client, [instance], findReplaced)).at(-1);
   if (previous === undefined) throw nothingPrevious(id);
   return previous;
-}
-
-/**
- * The instances that have an earlier run or, if there are none, the predecessors of the instances.
- * The service may have been deleted.
- */
-export async function findPreviousOfService(
-  client: ApiClient,
-  service: string,
-): Promise<readonly PreviousOutput[]> {
-  const instances = await client.instances(service);
-  const previous = await findPrevious(client, instances, () => findEndedOfService(client, service));
-  if (previous.length > 0) return previous;
-  await client.service(service);
-  throw nothingPrevious(service);
 }
 
 /** `findEnded` lists the instances that no longer exist here, oldest first. */
@@ -111,7 +96,7 @@ async function findEndedOfService(client: ApiClient, service: string): Promise<r
   return [...ended];
 }
 
-function nothingPrevious(name: string): HintedError {
+export function nothingPrevious(name: string): HintedError {
   return new HintedError(
     'not_found',
     `previous output of ${name}: it has not restarted and did not replace another instance`,

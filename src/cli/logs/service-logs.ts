@@ -1,8 +1,7 @@
 /**
- * The logs of all instances of a service, at any depth of the tree. Where one instance stands for
+ * Follows all instances of a service, at any depth of the tree. Where one instance stands for
  * several in a cluster, as for the sites of a region, that cluster is asked for its instances.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { shownIds } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
@@ -10,27 +9,15 @@ import type { InstanceView } from '../../core/model/views/views.ts';
 import { listServices } from '../../services/applications/cli/application-client.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
-import { Exit } from '../exit-codes.ts';
-import { HintedError } from '../hinted-error.ts';
 import type { Reference } from '../kinds.ts';
 import type { Shell } from '../shell.ts';
 import {
   entriesOf,
   followOutput,
-  type LogPiece,
   LogPrinter,
   type LogSelection,
   warnOfRetry,
 } from './log-printer.ts';
-import { findPreviousOfService, type PreviousOutput } from './previous-instances.ts';
-
-/** A removed instance has only its id. */
-type LoggedInstance = Pick<InstanceView, 'id'> & Partial<InstanceView> & Partial<PreviousOutput>;
-
-/** An instance that does not respond within this time is printed after the others. */
-const TURN_MS = 1_000;
-/** How many instances may be postponed at once. Each of them keeps a stream open. */
-const POSTPONED_MAX = 16;
 
 /** In these states an instance has no output yet, because its node has not begun to start it. */
 const UNSTARTED: ReadonlySet<InstanceState> = new Set([
@@ -41,123 +28,6 @@ const UNSTARTED: ReadonlySet<InstanceState> = new Set([
 ]);
 /** An instance in one of these states does not run again. */
 const LEAVING: ReadonlySet<InstanceState> = new Set(['STOPPING', 'TERMINATED']);
-
-/** Prints one instance at a time, so that its lines stay together. Fails if none responds. */
-export async function showService(
-  client: ApiClient,
-  shell: Shell,
-  { kind, name }: Reference,
-  selection: LogSelection,
-): Promise<void> {
-  const find = (service: string) =>
-    (selection.previous ? findPrevious : findPlaced)(client, service);
-  const instances = await (kind === 'service' ? find(name) : findOfMembers(client, name, find));
-  const labels = instances.map((instance) => labelOf(client, instance));
-  const printer = new LogPrinter(shell, labels);
-  let hasRead = false;
-  for await (const entry of readInTurn(client, instances, selection)) {
-    await printer.print(entry);
-    hasRead ||= entry.type === 'end';
-  }
-  if (!hasRead) throw new Exit('failed');
-}
-
-/** Skips the services without such instances, unless none of them has any. */
-async function findOfMembers(
-  client: ApiClient,
-  application: string,
-  find: (service: string) => Promise<LoggedInstance[]>,
-): Promise<LoggedInstance[]> {
-  const found: LoggedInstance[] = [];
-  let missing: CodedError | undefined;
-  for (const service of await listServices(client, application))
-    try {
-      found.push(...(await find(service)));
-    } catch (error) {
-      if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
-      missing ??= error;
-    }
-  if (found.length > 0) return found;
-  throw missing ?? new CodedError('not_found', `application ${application} has no services`);
-}
-
-async function findPrevious(client: ApiClient, service: string): Promise<LoggedInstance[]> {
-  const previous = await findPreviousOfService(client, service);
-  const current = await client.instances(service);
-  return previous.map((one) => current.find(({ id }) => id === one.id) ?? one);
-}
-
-async function findPlaced(client: ApiClient, service: string): Promise<LoggedInstance[]> {
-  const [instances, { wanted }] = await Promise.all([
-    client.instances(service),
-    client.service(service),
-  ]);
-  const placed = instances.filter((instance) => instance.child !== null);
-  if (placed.length === 0 && wanted === 0)
-    throw new HintedError(
-      'not_found',
-      `service ${service} has no instances: it is scaled to 0`,
-      [],
-      `Start an instance: tendril scale ${service} 1`,
-    );
-  if (placed.length === 0)
-    throw new CodedError('not_found', `service ${service} has no instance on a node yet`);
-  return placed;
-}
-
-/** Reads the instances in order, except that a site whose link has failed delays no other. */
-async function* readInTurn(
-  client: ApiClient,
-  instances: readonly LoggedInstance[],
-  selection: LogSelection,
-): AsyncGenerator<LogPiece> {
-  const postponed = new Set<Promise<AsyncIterable<LogPiece>>>();
-  const takeReady = async () => {
-    const ready = await Promise.race([...postponed].map((one) => one.then(() => ({ one }))));
-    postponed.delete(ready.one);
-    return ready.one;
-  };
-  for (const instance of instances) {
-    if (postponed.size >= POSTPONED_MAX) yield* await takeReady();
-    const opening = untilFirst(readInstance(client, instance, selection));
-    const entries = await Promise.race([opening, delay(TURN_MS, null, { ref: false })]);
-    if (entries === null) postponed.add(opening);
-    else yield* entries;
-  }
-  while (postponed.size > 0) yield* await takeReady();
-}
-
-/** Resolves to all of `entries` once the first one has arrived. */
-async function untilFirst(entries: AsyncGenerator<LogPiece>): Promise<AsyncIterable<LogPiece>> {
-  const first = await entries.next();
-  return (async function* () {
-    if (!first.done) yield first.value;
-    yield* entries;
-  })();
-}
-
-async function* readInstance(
-  client: ApiClient,
-  instance: LoggedInstance,
-  selection: LogSelection,
-): AsyncGenerator<LogPiece> {
-  const label = labelOf(client, instance);
-  const { cluster = [], id } = instance;
-  const below = cluster.length > 0 ? client.below(cluster) : connectToCopies(client, instance);
-  if (below === null)
-    return yield* entriesOf(label, client.logs(instance.id, { ...selection, follow: false }));
-  try {
-    const isCopy = ({ assignment, child }: InstanceView) =>
-      assignment === instance.id && child !== null;
-    const copies = cluster.length > 0 ? [{ id }] : (await below.instances()).filter(isCopy);
-    yield* readInTurn(below, copies, selection);
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error;
-    yield { type: 'error', label, error };
-  } finally {
-    await below.close();
-  }
-}
 
 /** Follows all current and future instances. Resolves when the last service is deleted. */
 export async function followService(
@@ -285,18 +155,12 @@ class Followers {
 }
 
 /** Returns a client for the instance's cluster if the instance stands for several there. */
-function connectToCopies(
-  client: ApiClient,
-  { child, copies = 1 }: LoggedInstance,
-): ApiClient | null {
+function connectToCopies(client: ApiClient, { child, copies = 1 }: InstanceView): ApiClient | null {
   return child && copies > 1 ? client.below([child]) : null;
 }
 
 /** The instance's id after the path of its site, such as `south/ulm/pos-3`. */
-function labelOf(
-  { transport }: ApiClient,
-  { child, cluster = [], id, node }: LoggedInstance,
-): string {
-  const site = node ? node.split('/').slice(0, -1) : child ? [child] : cluster;
+function labelOf({ transport }: ApiClient, { child, id, node }: InstanceView): string {
+  const site = node ? node.split('/').slice(0, -1) : child ? [child] : [];
   return [...transport.cluster, ...site, shownIds(id, transport.namespace)].join('/');
 }

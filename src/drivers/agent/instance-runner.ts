@@ -173,7 +173,7 @@ export class InstanceRunner {
     const { hooks, logger, output, removedOutputs, retries, runtimes, starts } = this.#components;
     const { id, runtime } = effect;
     await this.#stop(effect);
-    await removedOutputs.keep(id, await output.readToKeep(runtimes.get(runtime), id));
+    await output.keep(runtimes.get(runtime), id, removedOutputs);
     await hooks.release(id, 'stopped');
     await retries.untilDone(`removing ${id}`, () => runtimes.get(runtime).remove(id));
     starts.forget(id);

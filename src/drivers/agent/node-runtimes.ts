@@ -9,6 +9,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { reasonWithOutput } from '../../core/model/messages/messages.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { Logger } from '../../ports/logger.ts';
+import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Runtime, RuntimeExit, RuntimeListener } from '../../ports/runtime.ts';
 import { logDefect } from '../log-defect.ts';
 import type { OutputReader } from './output-reader.ts';
@@ -18,6 +19,7 @@ export interface NodeRuntimesComponents {
   /** All runtimes that this node supports, available or not. */
   readonly runtimes: readonly Runtime[];
   readonly output: OutputReader;
+  readonly removedOutputs: Pick<RemovedOutputs, 'keep'>;
 }
 
 export interface NodeRuntimesListener extends RuntimeListener {
@@ -58,9 +60,13 @@ export class NodeRuntimes {
 
   /** Opens all runtimes. Returns the instances of those that `detected` names. */
   async open(detected: readonly RuntimeName[]): Promise<readonly RecoveredInstance[]> {
+    const { output, removedOutputs } = this.#components;
     const found: RecoveredInstance[] = [];
     for (const runtime of this.#runtimes.values()) {
-      await runtime.open({ exited: (id, exit) => this.#exited(runtime, id, exit) });
+      await runtime.open({
+        exited: (id, exit) => this.#exited(runtime, id, exit),
+        keepOutput: (id) => output.keep(runtime, id, removedOutputs),
+      });
       const instances = detected.includes(runtime.name) ? await this.#list(runtime) : null;
       if (instances === null) continue;
       this.#available.add(runtime.name);

@@ -4,7 +4,9 @@
  * proceeds without it.
  */
 import { limits } from '../../core/base/limits/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
 import { OutputTail } from './output-tail.ts';
 
@@ -15,6 +17,7 @@ import { OutputTail } from './output-tail.ts';
 const READ_LINES = 1_000;
 /** A timeout is needed because a container engine may not respond. */
 const READ_MS = 2_000;
+const NEWLINE = 0x0a;
 
 /** Returns the secret values of an instance, or null if they cannot be unsealed. */
 export type SecretsOf = (id: string) => readonly string[] | null;
@@ -55,45 +58,61 @@ export class OutputReader {
     return tail;
   }
 
-  /** Reads the last lines with their timestamps, to keep them after the instance is removed. */
-  async readToKeep(runtime: Pick<Runtime, 'logs'>, id: string): Promise<Uint8Array> {
+  /** Saves the last lines with their timestamps, before the runtime deletes them. */
+  async keep(
+    runtime: Pick<Runtime, 'logs'>,
+    id: string,
+    removedOutputs: Pick<RemovedOutputs, 'keep'>,
+  ): Promise<void> {
     const maxBytes = limits.removedOutputBytes;
     const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    const query = { tailLines: limits.removedOutputLines, timestamps: true };
-    await this.#readInTime(runtime, id, query, (chunk) => {
+    let [bytes, lines, isDiscarded] = [0, 0, false];
+    const onDiscarded = () => {
+      isDiscarded = true;
+    };
+    const query = { tailLines: limits.removedOutputLines, timestamps: true, onDiscarded };
+    const isWhole = await this.#readInTime(runtime, id, query, (chunk) => {
       chunks.push(chunk);
       bytes += chunk.length;
+      for (let at = chunk.indexOf(NEWLINE); at >= 0; at = chunk.indexOf(NEWLINE, at + 1))
+        lines += 1;
       while (bytes - (chunks[0]?.length ?? 0) > maxBytes) bytes -= chunks.shift()?.length ?? 0;
     });
     const output = Buffer.concat(chunks);
-    if (bytes <= maxBytes) return output;
     // Cut at a line break, because a line without its beginning has no timestamp.
-    const cut = output.indexOf('\n', bytes - maxBytes - 1);
-    return output.subarray(cut < 0 ? bytes : cut + 1);
+    const cut = bytes <= maxBytes ? 0 : output.indexOf(NEWLINE, bytes - maxBytes - 1) + 1 || bytes;
+    const atStart = isDiscarded || cut > 0 || lines >= limits.removedOutputLines;
+    await removedOutputs.keep(id, output.subarray(cut), {
+      atStart,
+      atEnd: !isWhole || (cut === bytes && cut > 0),
+    });
   }
 
+  /** Resolves to false if the runtime was too slow, or failed. */
   async #readInTime(
     runtime: Pick<Runtime, 'logs'>,
     id: string,
-    selection: Pick<LogQuery, 'tailLines' | 'timestamps'>,
+    selection: Pick<LogQuery, 'onDiscarded' | 'tailLines' | 'timestamps'>,
     add: (chunk: Uint8Array) => void,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const abort = new AbortController();
     const { signal } = abort;
-    const read = async (): Promise<void> => {
+    const read = async (): Promise<boolean> => {
       for await (const chunk of runtime.logs(id, { ...selection, follow: false, signal }))
         add(chunk);
+      return !signal.aborted;
     };
     let cancelTimer = () => {};
-    const isLate = new Promise<void>((resolve) => {
+    const isLate = new Promise<boolean>((resolve) => {
       cancelTimer = this.#clock.startTimer(READ_MS, () => {
         abort.abort();
-        resolve();
+        resolve(false);
       });
     });
-    // Ignore read errors, because the runtime has no record of an instance that never started.
-    await Promise.race([read().catch(() => undefined), isLate]);
+    // The runtime has no record of an instance that never started.
+    const isUnknown = (error: unknown) => error instanceof CodedError && error.code === 'not_found';
+    const isWhole = await Promise.race([read().catch(isUnknown), isLate]);
     cancelTimer();
+    return isWhole;
   }
 }

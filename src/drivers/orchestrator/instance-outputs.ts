@@ -7,7 +7,7 @@ import { scopeOfInstance } from '../../core/access/scopes.ts';
 import { assignmentIdOf } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
+import { READ_LOGS, READ_MATCHES } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
 import type { CallNode, NodeCallOptions } from '../../io/node-client.ts';
@@ -128,9 +128,14 @@ export class InstanceOutputs {
     options: OutputQuery,
     node?: string,
   ): Promise<Readable> {
-    const { follow, previous, sinceMs, tailLines: tail, timestamps } = options;
-    const input = { id: instance, follow, tail, sinceMs, timestamps, previous, node };
-    return Readable.from(await this.#components.callNode(child, READ_LOGS, input, options));
+    const { callNode, driver } = this.#components;
+    const { follow, grep, ignoreCase, previous, sinceMs, tailLines: tail, timestamps } = options;
+    const selection = { follow, tail, sinceMs, timestamps, previous, grep, ignoreCase };
+    const isNode = driver.core.state.children.get(child)?.record.kind !== 'cluster';
+    const call = grep !== undefined && isNode ? READ_MATCHES : READ_LOGS;
+    return Readable.from(
+      await callNode(child, call, { id: instance, ...selection, node }, options),
+    );
   }
 
   /**

@@ -186,9 +186,15 @@ export async function startAgent(
     throw error;
   }
   const layerCleanup = loop.add(createLayerCleanup(layersOf(settings.machine)));
-  const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
+  const outputs = { agent: driver, clock, removedOutputs };
+  const logs = new NodeLogs(outputs);
   const loadCallHandlers = async () => [
-    ...(await import('./call-handlers.ts')).createCallHandlers({ connections, driver, logs }),
+    ...(await import('./call-handlers.ts')).createCallHandlers({
+      connections,
+      driver,
+      logs,
+      outputs,
+    }),
     ...(await features.loadCallHandlers(driver)),
   ];
   let callHandlers: Promise<readonly NodeCallHandler[]> | undefined;

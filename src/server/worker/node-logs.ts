@@ -18,9 +18,11 @@ const START_POLL_MS = 250;
 
 export interface NodeLogsComponents {
   readonly clock: Clock;
-  readonly removedOutputs: Pick<RemovedOutputs, 'read'>;
+  readonly removedOutputs: Pick<RemovedOutputs, 'ids' | 'read'>;
   readonly agent: {
-    readonly core: Pick<AgentDriver['core'], 'runtimeOf'>;
+    readonly core: Pick<AgentDriver['core'], 'runtimeOf'> & {
+      readonly assignments: readonly { readonly id: string }[];
+    };
     readonly workloads?: Pick<WorkloadDriver, 'logs'> | undefined;
     runtime(name: RuntimeName): Pick<Runtime, 'logs'>;
   };
@@ -72,7 +74,7 @@ export class NodeLogs {
  * Yields the instance's output. Returns false if the instance has never started, and is therefore
  * unknown to its runtime.
  */
-async function* readIfStarted(
+export async function* readIfStarted(
   logs: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, boolean> {
   try {

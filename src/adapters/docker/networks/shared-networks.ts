@@ -46,6 +46,7 @@ export interface SharedNetworksComponents {
   readonly engine: EngineApi;
   readonly instances: ContainerInstances;
   readonly queue: InstanceQueue;
+  readonly keepOutput: (id: string) => Promise<void>;
 }
 
 const OWNER_REPLACED: RuntimeExit = {
@@ -116,6 +117,7 @@ export class SharedNetworks {
         if (instances.get(id)?.containerId === Id)
           await instances.interrupt(id, sharing.graceMs, OWNER_REPLACED);
         await this.releaseOwner(Id);
+        await this.#components.keepOutput(id);
         await engine.removeContainer(Id);
       });
     }

@@ -44,6 +44,26 @@ export const logLimits = {
    * node's memory.
    */
   outputTailBytes: 64 * 1024,
+  /** Lines in the result of a search in logs. Protects uplinks and the orchestrator's memory. */
+  logSearchLines: 10_000,
+  /** Characters of these lines as JSON. Protects `responseBodyBytes`. */
+  logSearchLength: 4 * 1024 * 1024,
+  /** Instances with discarded output that a search names. Protects the size of its result. */
+  logSearchGaps: 100,
+  /** Children that one search asks at once. Protects the orchestrator's memory and streams. */
+  logSearchChildren: 32,
+  /** How long a search waits for sites and nodes by default. Protects the user's time. */
+  logSearchMs: 20_000,
+  /** The longest wait that a user may choose. Protects requests that are forwarded to a site. */
+  logSearchMaxMs: 55_000,
+  /** Characters of the pattern of a search. Protects the orchestrator, which compiles it. */
+  logPatternLength: 256,
+  /** Instructions of the compiled pattern. Protects the node's event loop. */
+  logPatternSize: 300,
+  /** Characters of a line that are tested against a pattern at once. Protects the same. */
+  logPatternWindow: 8 * 1024,
+  /** A longer line of output may be split into several. Protects the memory of its readers. */
+  logLineBytes: 64 * 1024,
   /** Lines of its own log that a node keeps in memory for `logs --node`. Protects its memory. */
   ownLogLinesInMemory: 1_000,
   /** Characters of one such line. Protects the node's memory. */

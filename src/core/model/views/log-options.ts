@@ -6,6 +6,9 @@ export interface LogOptions {
   readonly sinceMs?: number | undefined;
   readonly timestamps?: boolean | undefined;
   readonly previous?: boolean | undefined;
+  /** Only the lines that match this pattern. `tail` then counts the matches. */
+  readonly grep?: string | undefined;
+  readonly ignoreCase?: boolean | undefined;
   /** For a finished task: the path to its node. */
   readonly node?: string | undefined;
 }
@@ -22,7 +25,16 @@ export function nodeLogsPath(node: string, { follow, sinceMs, tail }: LogOptions
 
 function queryOf(options: LogOptions): string {
   const query = [`follow=${options.follow}`];
-  for (const name of ['tail', 'sinceMs', 'timestamps', 'previous', 'node'] as const) {
+  const names = [
+    'tail',
+    'sinceMs',
+    'timestamps',
+    'previous',
+    'grep',
+    'ignoreCase',
+    'node',
+  ] as const;
+  for (const name of names) {
     const value = options[name];
     if (value !== undefined && value !== false) query.push(`${name}=${encodeURIComponent(value)}`);
   }

@@ -173,6 +173,8 @@ export class LogFile {
     const over = () => query.signal.aborted || this.#closed;
     try {
       const selected = await this.#select(query);
+      // Positions begin at 0, and the older file exists only after a truncation.
+      if (selected.start <= this.#first && this.#first + this.#start > 0) query.onDiscarded?.();
       const timestamper = query.timestamps ? await this.#createTimestamper() : null;
       const stamp = (at: number, bytes: Uint8Array) => timestamper?.stamp(at, bytes) ?? bytes;
       let position = selected.start;
