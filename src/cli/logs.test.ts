@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from './testing/cli-rig.ts';
+import { StagedNode } from './testing/staged-node.ts';
 import {
   assignedServiceView,
   decisionRecord,
@@ -105,7 +106,6 @@ test('logs --previous shows the ended runs, or else the instance that was replac
   });
   crashed = ['crashed\n'];
   expect((await rig.run('logs web-2 --previous')).stdout).toBe('crashed\n');
-  expect((await rig.run('logs web --previous')).stdout).toBe('garching/web-2 | crashed\n');
 });
 
 test('logs --previous says that nothing has ended, and cannot be followed', async () => {
@@ -119,27 +119,16 @@ test('logs --since takes a time, and refuses other words', async () => {
   rig.backend.logs.set('web-1', ({ sinceMs }) => Readable.from([String(sinceMs)]));
   rig.backend.stageInstance(instanceView());
   expect((await rig.run('logs web-1 --since 1970-01-01T01:00:02+01:00')).stdout).toBe('2000');
-  for (const word of ['yesterday', '10', '2026-13-01'])
+  for (const word of ['soon', '10', '2026-13-01'])
     expect((await rig.run(`logs web-1 --since ${word}`)).stderr).toContain('Expected a duration');
-});
-
-test('logs SERVICE fails only if it can read no instance', async () => {
-  rig.backend.stageInstance(instanceView());
-  expect(await rig.run('logs web')).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('warning: garching/web-1: '),
-  });
-  rig.backend.stageInstance(instanceView({ id: 'web-2' }));
-  writing('web-2').end('two\n');
-  expect(await rig.run('logs web')).toMatchObject({ code: 0, stdout: 'garching/web-2 | two\n' });
 });
 
 test('logs takes a service of the parent by the name that get shows', async () => {
   rig.backend.putService(assignedServiceView('db'));
-  rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db' }));
-  writing('db-9.8').end('ready\n');
+  rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db', child: 'n1' }));
+  new StagedNode(rig.backend, 'n1').running.set('db-9.8', [[1, 'ready']]);
   expect(await rig.run('logs parent:db')).toMatchObject({
     code: 0,
-    stdout: 'garching/db-9.8 | ready\n',
+    stdout: 'db-9.8 | ready\n',
   });
 });

@@ -539,13 +539,11 @@ describe('watches and logs', () => {
     expect(stderr).toBe('warning: connection lost; retrying\n');
   });
 
-  it('logs of a service have the names of instances, those of an instance do not', async () => {
+  it('logs of an instance are passed on unchanged', async () => {
     rig.backend.putService(serviceView());
     rig.backend.stageInstance(instanceView());
-    rig.backend.stageInstance(instanceView({ id: 'web-10' }));
     rig.backend.stageInstance(waitingInstance());
     rig.backend.logs.set('web-1', () => Readable.from(['one\ntw', 'o\nno end']));
-    rig.backend.logs.set('web-10', ({ tailLines }) => Readable.from([`tail ${tailLines}\n`]));
     expect(await ok('logs web-1')).toBe('one\ntwo\nno end');
     rig.backend.logs.set('web-2', () => Readable.from([]));
     expect(await rig.run('logs web-2')).toEqual({
@@ -553,9 +551,6 @@ describe('watches and logs', () => {
       stdout: '',
       stderr: 'web-2 has no output yet.\n',
     });
-    expect(await ok('logs web --tail 5')).toBe(
-      'garching/web-1  | one\ngarching/web-1  | two\ngarching/web-1  | no end\ngarching/web-10 | tail 5\n',
-    );
   });
 });
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
+import { formatTimestamp, MISSING_OUTPUT } from '../../formats/timed-lines.ts';
 import { VirtualClock } from '../memory/clock.ts';
 import { FileRemovedOutputs } from './removed-outputs.ts';
 
@@ -29,6 +30,24 @@ it.each([
   expect(await readdir(directory)).toHaveLength(count);
   expect(outputs.read(`web-${count}`)?.length).toBe(output.length);
   expect(outputs.read('web-0')).toBeNull();
+});
+
+it('adds to the output of an id without repeating it, and marks what is missing', async () => {
+  const outputs = new FileRemovedOutputs(clock, directory);
+  const line = (atMs: number, text: string) => `${formatTimestamp(atMs)}${text}`;
+  const [first, second] = [line(1, 'first\n'), line(2, 'second\n')];
+  await outputs.keep('web-1', Buffer.from(first));
+  await outputs.keep('web-2', BYE);
+  for (const output of [second, second, '']) await outputs.keep('web-1', Buffer.from(output));
+  expect([outputs.ids(), String(outputs.read('web-1'))]).toEqual([['web-2', 'web-1'], first + second]);
+
+  await outputs.keep('web-3', Buffer.from(second), { atStart: true, atEnd: true });
+  expect(String(outputs.read('web-3'))).toBe(
+    line(2, MISSING_OUTPUT) + second + line(clock.nowMs(), MISSING_OUTPUT),
+  );
+  const large = line(3, `${'x'.repeat(limits.removedOutputBytes - 30)}\n`);
+  await outputs.keep('web-1', Buffer.from(large));
+  expect(String(outputs.read('web-1')) === line(3, MISSING_OUTPUT) + large).toBe(true);
 });
 
 it('removes each output after a day', async () => {

@@ -1,5 +1,5 @@
-/** `logs SERVICE` in the tree root > south > ulm, graz. */
-import { PassThrough, Readable } from 'node:stream';
+/** `logs SERVICE -f` in the tree root > south > ulm, graz. */
+import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiRig, connection, startApi } from '../../api/testing/api-rig.ts';
 import { CliRig } from '../testing/cli-rig.ts';
@@ -32,11 +32,6 @@ const place = (id: string, child: string, copies?: number) =>
 const BOTH = ['south/graz/pos-1.2 | graz is open', 'south/ulm/pos-1.1 | ulm is open'];
 const linesOf = (stdout: string) => stdout.replace(/ +\|/g, ' |').trim().split('\n').sort();
 
-test.each(['logs pos', 'logs pos --site south'])('%s shows each site of a region', async (line) => {
-  place('pos-1', 'south', 2);
-  expect(linesOf((await rig.run(line)).stdout)).toEqual(BOTH);
-});
-
 test.each(['logs pos -f', 'logs pos -f --site south'])('%s follows each site', async (line) => {
   place('pos-1', 'south', 2);
   const interrupt = new AbortController();
@@ -53,16 +48,4 @@ test('logs -f ends when a service that runs in a region is deleted', async () =>
     onStdout: (soFar) => linesOf(soFar).length === 2 && rig.backend.dropService('pos'),
   });
   expect({ code, stderr }).toEqual({ code: 0, stderr: 'pos was deleted.\n' });
-});
-
-test('a site that does not respond delays no other site', async () => {
-  const silent = new PassThrough();
-  place('pos-1', 'bonn');
-  place('pos-2', 'jena');
-  rig.backend.logs.set('pos-1', () => silent);
-  rig.backend.logs.set('pos-2', () => Readable.from(['first\n']));
-  const { stdout } = await rig.run('logs pos', {
-    onStdout: (soFar) => soFar.endsWith('first\n') && silent.end('late\n'),
-  });
-  expect(stdout).toBe('jena/pos-2 | first\nbonn/pos-1 | late\n');
 });

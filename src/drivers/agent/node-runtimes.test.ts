@@ -25,7 +25,7 @@ test.each([
     const reasons: string[] = [];
     const output = new OutputReader(systemClock, () => secrets);
     const runtimes = new NodeRuntimes(
-      { logger, runtimes: [runtime], output },
+      { logger, runtimes: [runtime], output, removedOutputs: { keep: async () => undefined } },
       {
         exited: (_id, { reason }) => reasons.push(reason),
         appearing: async () => undefined,

@@ -15,9 +15,9 @@ function logsOf(...answers: (string | Error)[]): NodeLogs {
   }
   return new NodeLogs({
     clock: systemClock,
-    removedOutputs: { read: () => Buffer.from(`${formatTimestamp(0)}kept\n`) },
+    removedOutputs: { ids: () => [], read: () => Buffer.from(`${formatTimestamp(0)}kept\n`) },
     agent: {
-      core: { runtimeOf: () => (answers.length > 0 ? 'process' : undefined) },
+      core: { assignments: [], runtimeOf: () => (answers.length > 0 ? 'process' : undefined) },
       runtime: () => ({ logs }),
     },
   });

@@ -5,7 +5,7 @@
 
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { Readable } from 'node:stream';
+import { StagedNode } from '../../../cli/testing/staged-node.ts';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from '../../../cli/testing/cli-rig.ts';
 import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
@@ -128,10 +128,11 @@ test('get and delete take APPLICATION/MEMBER, but only for a member', async () =
 
 test('logs shows all members, or the one that follows a slash', async () => {
   await apply({ db: { image: 'db' }, my_web: { image: 'web' } });
+  const node = new StagedNode(rig.backend, 'n1');
   for (const service of ['shop-db', 'shop-my-web']) {
     rig.backend.putService(serviceView({ name: service, application: 'shop' }));
-    rig.backend.stageInstance(instanceView({ id: `${service}-1`, service, node: 'n1' }));
-    rig.backend.logs.set(`${service}-1`, () => Readable.from(['ready\n']));
+    rig.backend.stageInstance(instanceView({ id: `${service}-1`, service, child: 'n1' }));
+    node.running.set(`${service}-1`, [[1, 'ready']]);
   }
   expect(await outputOf('logs shop')).toBe('shop-db-1     | ready\nshop-my-web-1 | ready\n');
   expect(await outputOf('logs shop/my_web')).toBe('shop-my-web-1 | ready\n');
