@@ -83,14 +83,18 @@ function findSearched(
   for (const service of keys)
     for (const id of backend.names({ of: 'instances', service }))
       if (isSearched(id, service, instance)) names.add(backend.instance(id)?.child);
-  if (runs !== 'current') {
-    const placements = backend.decisions(limits.decisionRecords);
-    for (const { choice, instance: id, service } of placements)
-      if (keys.includes(service) && isSearched(id, service, instance)) names.add(choice);
-    // Once the oldest placements are forgotten, any child may have had an instance.
-    if ((placements[0]?.number ?? 1) > 1)
-      for (const child of backend.children())
-        if (isConnected(child) && child.state !== 'used') names.add(child.name);
+  const placements = backend.decisions(limits.decisionRecords);
+  const places = (key: string) =>
+    placements.filter((one) => one.service === key && isSearched(one.instance, key, instance));
+  for (const key of keys) {
+    if (runs !== 'current') for (const { choice } of places(key)) names.add(choice);
+    // The parent's instance exists while it is stopped here, and has the output of its last copy.
+    else if (splitServiceKey(key).level > 0 && backend.names({ of: 'instances', service: key }).length === 0)
+      names.add(places(key).at(-1)?.choice);
   }
+  // Once the oldest placements are forgotten, any child may have had an instance.
+  if (runs !== 'current' && (placements[0]?.number ?? 1) > 1)
+    for (const child of backend.children())
+      if (isConnected(child) && child.state !== 'used') names.add(child.name);
   return [...names].flatMap((name) => (name && backend.child(name)) || []);
 }

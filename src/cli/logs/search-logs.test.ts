@@ -1,5 +1,5 @@
 /** Searches in the tree root > n1, south > ulm, graz, with the real routes and node handlers. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type ApiRig, connectCluster, connection, startApi } from '../../api/testing/api-rig.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { SEARCH_LOGS } from '../../core/model/views/log-search.ts';
@@ -94,6 +94,17 @@ test('JSON has the origin of each line, with the same paths from any level', asy
       unanswered: [],
       gaps: [],
     });
+});
+
+test('a service that is stopped at a site shows its last output there', async () => {
+  const site = await startApi();
+  onTestFinished(() => site.close());
+  connectCluster(south, 'ulm', site);
+  const placed = { service: 'parent:pos.2', instance: 'pos-1.1.2', choice: 'box' };
+  site.backend.records.push(decisionRecord(placed));
+  const { removed } = new StagedNode(site.backend, 'box');
+  removed.set('pos-1.1.1', [[1, 'earlier']]).set('pos-1.1.2', [[2, 'stopped']]);
+  expect(await textsOf('logs pos --tail 1')).toEqual(['stopped', 'open']);
 });
 
 test('services of other namespaces, levels and names stay out of the result', async () => {
@@ -218,7 +229,7 @@ test.each([
   ['--since 1h --until 2h', 'earlier than --since'],
   ['--until 1h -f', 'cannot be used with'],
   ['-o json -f', 'cannot be combined'],
-  ['--timeout 5m', '55s'],
+  ['--timeout 5m', '30s'],
 ])('logs pos %s is refused', async (words, message) => {
   expect(await rig.run(`logs pos ${words}`)).toMatchObject({
     code: 2,

@@ -1,4 +1,6 @@
 /** Filters the output that this node has of current and removed instances. */
+import { LimitedQueue } from '../../async/limited-queue.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { abortAfter } from '../../async/sleep.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -23,6 +25,7 @@ export class NodeSearch {
   readonly #components: NodeLogsComponents;
   readonly #logs: Pick<NodeLogs, 'read'>;
   readonly #filter: LineFilter;
+  readonly #searches = new LimitedQueue(limits.logSearchesOnNode);
 
   constructor(components: NodeLogsComponents, logs: Pick<NodeLogs, 'read'>) {
     this.#components = components;
@@ -35,7 +38,7 @@ export class NodeSearch {
     const pattern = grep === undefined ? undefined : await compilePattern(grep, ignoreCase);
     const merger = new LogMerger(search.limit);
     const fail = (reason: string) => merger.add({ unanswered: [{ name: '', reason }] });
-    await abortAfter(this.#components.clock, withinMs, caller, async (signal) => {
+    const searchAll = async (signal: AbortSignal) => {
       const criteria = { pattern, sinceMs, untilMs, signal };
       for (const key of search.service.split(','))
         for (const instance of await this.#findInstances(key, search, signal))
@@ -46,7 +49,10 @@ export class NodeSearch {
             fail(`${instance.id}: ${error.message}`);
           }
       if (signal.aborted) fail(`it did not finish the search within ${withinMs} ms`);
-    });
+    };
+    await abortAfter(this.#components.clock, withinMs, caller, (signal) =>
+      this.#searches.run(() => searchAll(signal)),
+    );
     return merger.result;
   }
 
@@ -85,8 +91,8 @@ export class NodeSearch {
     const isWanted = (id: string) => isSearched(id, key, instance);
     const current = [...new Set(agent.core.assignments.map(({ id }) => id))].filter(isWanted);
     const removed = removedOutputs.ids().filter((id) => isWanted(id) && !current.includes(id));
-    if (runs !== 'previous')
-      return (runs === 'all' ? [...removed, ...current] : current).map((id) => ({ id, runs }));
+    if (runs === 'all') return [...removed, ...current].map((id) => ({ id, runs }));
+    if (runs === 'current' && current.length > 0) return current.map((id) => ({ id, runs }));
     const restarted: SearchedInstance[] = [];
     for (const id of current) {
       const output = this.#read({ id, runs }, { follow: false, tailLines: 1, signal });
@@ -95,7 +101,7 @@ export class NodeSearch {
       await output.return();
     }
     if (restarted.length > 0) return restarted;
-    return removed.slice(-Math.max(1, current.length)).map((id) => ({ id, runs }));
+    return removed.slice(-Math.max(1, current.length)).map((id) => ({ id, runs: 'all' }));
   }
 
   async #searchOne(

@@ -52,10 +52,12 @@ export const logLimits = {
   logSearchGaps: 100,
   /** Children that one search asks at once. Protects the orchestrator's memory and streams. */
   logSearchChildren: 32,
+  /** Searches that a node runs at once, while the others wait. Protects its memory. */
+  logSearchesOnNode: 4,
   /** How long a search waits for sites and nodes by default. Protects the user's time. */
   logSearchMs: 20_000,
-  /** The longest wait that a user may choose. Protects requests that are forwarded to a site. */
-  logSearchMaxMs: 55_000,
+  /** The longest wait that a user may choose. Protects requests that are forwarded to a leader. */
+  logSearchMaxMs: 30_000,
   /** Characters of the pattern of a search. Protects the orchestrator, which compiles it. */
   logPatternLength: 256,
   /** Instructions of the compiled pattern. Protects the node's event loop. */

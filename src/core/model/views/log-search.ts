@@ -86,13 +86,15 @@ export function isSearched(id: string, key: string, instance: string | undefined
   return instance === undefined || `${id}.`.startsWith(`${instance}.`);
 }
 
-/** Translates the result of a child to the names that its parent uses. */
+/** Translates the result of a child to its parent's names, and cuts names that cannot exist. */
 export function fromChild(result: LogResult, child: string, kind: 'node' | 'cluster'): LogResult {
-  const below = (path: string) => (kind === 'node' || path === '' ? child : `${child}/${path}`);
+  const cut = (name: string) => name.slice(0, limits.nodePathLength);
+  const below = (path: string) => (kind === 'node' || path === '' ? child : cut(`${child}/${path}`));
   const move = <Item extends LogOrigin>(item: Item): Item => ({
     ...item,
     site: kind === 'node' ? '' : below(item.site),
     node: below(item.node),
+    instance: cut(item.instance),
   });
   return {
     lines: result.lines.map(move),
