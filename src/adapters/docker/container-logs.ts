@@ -1,5 +1,6 @@
 /** Reads an instance's output from the engine, across all runs of its container. */
 
+import { stat } from 'node:fs/promises';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { selectLines } from '../../formats/timed-lines.ts';
@@ -14,10 +15,12 @@ type Container = NonNullable<Awaited<ReturnType<EngineApi['inspectContainer']>>>
 
 /** What Docker's log file needs for a line, in addition to its text and a timestamp of ours. */
 const STORED_BYTES_PER_LINE = 50;
+/** A container's first log file is created within this time, because it starts at once. */
+const FIRST_START_MS = 30_000;
 
 export interface ContainerLogsComponents {
   readonly clock: Clock;
-  readonly engine: Pick<EngineApi, 'containerLogs'>;
+  readonly engine: Pick<EngineApi, 'containerLogs' | 'version'>;
   readonly instances: Pick<ContainerInstances, 'get'>;
   readonly queue: Pick<InstanceQueue, 'nextChange'>;
   /** Inspects the instance's container. Resolves with null if there is none. */
@@ -43,6 +46,7 @@ export async function* readContainerLogs(
       if (container === null && containerId === undefined)
         throw new CodedError('not_found', `instance ${id}`);
       if (container === null) return;
+      if (query.onDiscarded && (await isLogRestarted(engine, container, sinceMs))) query.onDiscarded();
       if (query.previous) return yield* readEndedRuns(engine, container, { ...query, signal });
       // Read a new container from the beginning, and the same container from where reading stopped.
       if (container.Id !== containerId) since = sinceMs ? toSeconds(sinceMs) : undefined;
@@ -93,8 +97,19 @@ async function* readEndedRuns(
   yield* selectLines(noteRotation(timed ?? [], query), { tailLines, timestamps });
 }
 
+/** Podman starts a full log anew, which shows only in the age of the file. */
+async function isLogRestarted(
+  engine: ContainerLogsComponents['engine'],
+  { Created = '', LogPath = '' }: Container,
+  sinceMs = 0,
+): Promise<boolean> {
+  if (!(await engine.version()).isPodman) return false;
+  const { birthtimeMs = 0 } = (await stat(LogPath).catch(() => null)) ?? {};
+  return birthtimeMs > Math.max(sinceMs, Date.parse(Created) + FIRST_START_MS);
+}
+
 /**
- * The engine does not say whether it has deleted a log file. That is possible only if the output
+ * Docker does not say whether it has deleted a log file. That is possible only if the output
  * that it returns fills a file.
  */
 async function* noteRotation(

@@ -63,9 +63,11 @@ inOwnNetwork('a search finds the output of earlier containers', import.meta.file
       if (backend === 'docker') expect(await engine.docker('ps', '-q')).not.toBe(before);
     }
 
-    await apply('echo early; yes "$(printf %0999d 0)" | head -n 12000; echo written');
+    // With Podman, a node notices only a log that fills up some time after the start.
+    const pause = `sleep ${backend === 'podman' ? 31 : 0}`;
+    await apply(`echo early; ${pause}; yes "$(printf %0999d 0)" | head -n 12000; echo written`);
     const isWritten = async () => (await cli('logs db -n 1')).stdout.includes('written');
-    await site.until('the output is written', isWritten, 60_000);
+    await site.until('the output is written', isWritten, 90_000);
     const warning = () => cli('logs db --grep early').then(({ stderr }) => stderr);
     await expect.poll(warning, { timeout: 20_000 }).toContain('has discarded part of its output');
     await cli('delete service db --yes');

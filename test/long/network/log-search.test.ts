@@ -40,7 +40,7 @@ async function search(...words: string[]): Promise<string[]> {
 }
 const atBoth = (...lines: string[]) =>
   ['south/graz', 'ulm'].flatMap((path) => lines.map((line) => `${path} ${line}`)).sort();
-const FIRSTS = ['till.retail ERROR first of v1', 'till.retail ERROR first of v2'];
+const FIRSTS = ['shop-till.retail ERROR first of v1', 'shop-till.retail ERROR first of v2'];
 
 beforeAll(async () => {
   site = await startDeployment({ wires: true });
@@ -58,10 +58,10 @@ afterAll(() => site?.close(), 120_000);
 
 test('a team searches all releases of its application at all sites, and nothing else', async () => {
   expect(await search('shop', '--grep', 'ERROR')).toEqual(
-    atBoth(...FIRSTS, 'old.retail ERROR of a removed member'),
+    atBoth(...FIRSTS, 'shop-old.retail ERROR of a removed member'),
   );
-  expect(await search('till', '--grep', '^error.*v2', '-i', '-n', '1', '--site', 'south')).toEqual([
-    'south/graz till.retail error last of v2',
+  expect(await search('shop/till', '--grep', '^error.*v2', '-i', '-n', '1', '--site', 'south')).toEqual([
+    'south/graz shop-till.retail error last of v2',
   ]);
   expect(await search('shop', '--until', '1h')).toEqual([]);
   await site.apply('root', 'private');
@@ -72,18 +72,17 @@ test('only matches cross the uplink', async () => {
   const wire = site.wire('ulm');
   const bytesOf = async (...words: string[]) => {
     const before = wire.bytes;
-    await search('till', '--site', 'ulm', ...words);
+    await search('shop/till', '--site', 'ulm', ...words);
     return wire.bytes - before;
   };
   const [few, all] = [await bytesOf('--grep', 'ERROR'), await bytesOf('--grep', 'sold.*0$', '-n', '4000')];
-  console.info({ few, all });
   expect(few).toBeLessThan(20_000);
   expect(all).toBeGreaterThan(50 * few);
 }, 120_000);
 
 test('logs -f filters on the nodes, and --tail counts matches', async () => {
   const before = site.wire('ulm').bytes;
-  const words = '--context root logs till.retail -f --grep error -i --tail 1'.split(' ');
+  const words = '--context root logs shop-till.retail -f --grep error -i --tail 1'.split(' ');
   const followed = startCommand(site, ...words);
   await site.until('both sites respond', () => followed.said.stdout.split('\n').length > 2, 60_000);
   await followed.interrupt();
@@ -93,11 +92,11 @@ test('logs -f filters on the nodes, and --tail counts matches', async () => {
 
 test('an offline site is named, and has all of its lines after its restart', async () => {
   await site.node('graz').kill();
-  const { exitCode, stderr, stdout } = await team.cli('logs', 'till', '--grep', 'ERROR');
+  const { exitCode, stderr, stdout } = await team.cli('logs', 'shop-till', '--grep', 'ERROR');
   expect([exitCode, stderr]).toEqual([7, expect.stringContaining('south/graz did not answer')]);
-  expect(stdout).toMatch(/^ulm\/till-[\d.]+ +\| .* v1\nulm\/till-[\d.]+ +\| .* v2\n$/);
+  expect(stdout).toMatch(/^ulm\/shop-till-[\d.]+ +\| .* v1\nulm\/shop-till-[\d.]+ +\| .* v2\n$/);
   await site.node('graz').start();
-  const isBack = async () => (await team.cli('logs', 'till', '-n', '1')).exitCode === 0;
+  const isBack = async () => (await team.cli('logs', 'shop-till', '-n', '1')).exitCode === 0;
   await site.until('graz is back', isBack, 60_000);
-  expect(await search('till', '--grep', 'ERROR')).toEqual(atBoth(...FIRSTS));
+  expect(await search('shop/till', '--grep', 'ERROR')).toEqual(atBoth(...FIRSTS));
 }, 180_000);

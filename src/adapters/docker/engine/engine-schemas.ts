@@ -46,6 +46,8 @@ export const containerSchema = z.looseObject({
   Id: text,
   /** The id of the image. */
   Image: text,
+  Created: z.optional(text),
+  LogPath: z.optional(text),
   Config: z.looseObject({ Labels: labels, Tty: z.optional(z.boolean()) }),
   State: z.looseObject({
     Status: text,
