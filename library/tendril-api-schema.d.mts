@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// 2ad4f248efa6a634287a1391c5913527388c061d2a735c18eba43dbad977f86a
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -474,9 +474,16 @@ export interface paths {
   "/v1/instances/{id}/logs": {
     /**
      * Returns the output of an instance as text
-     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
+     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. grep, ignoreCase: only the lines that match, as for searchLogs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
      */
     get: operations["getInstanceLogs"];
+  };
+  "/v1/logs": {
+    /**
+     * Searches the output of services, an application or an instance at all sites
+     * @description Name an application, an instance, or services separated by commas. grep: a regular expression in the syntax of RE2. sinceMs, untilMs: milliseconds since the Unix epoch, inclusive. runs: all includes ended instances, and is the default with grep, sinceMs or untilMs; previous selects the output from before the last restart or update. tail: the number of matching lines of each instance. limit: the number of lines in all, of which the newest are returned. withinMs: how long to wait for sites and nodes. The result is complete only if unanswered and gaps are empty and isTruncated is false.
+     */
+    get: operations["searchLogs"];
   };
   "/v1/rebalance": {
     /**
@@ -13061,6 +13068,8 @@ export interface operations {
         sinceMs?: number;
         timestamps?: "true" | "false";
         previous?: "true" | "false";
+        grep?: string;
+        ignoreCase?: "true" | "false";
         node?: string;
       };
       path: {
@@ -13072,6 +13081,57 @@ export interface operations {
       200: {
         content: {
           "text/plain": string;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  searchLogs: {
+    parameters: {
+      query?: {
+        service?: string;
+        application?: string;
+        instance?: string;
+        runs?: "current" | "all" | "previous";
+        grep?: string;
+        ignoreCase?: "true" | "false";
+        sinceMs?: number;
+        untilMs?: number;
+        tail?: number;
+        limit?: number;
+        withinMs?: number;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            lines: {
+              atMs: number;
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+              text: string;
+            }[];
+            isTruncated: boolean;
+            unanswered: {
+              name: string;
+              reason: string;
+            }[];
+            gaps: {
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+            }[];
+          };
         };
       };
       default: {

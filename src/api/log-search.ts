@@ -89,7 +89,10 @@ function findSearched(
   for (const key of keys) {
     if (runs !== 'current') for (const { choice } of places(key)) names.add(choice);
     // The parent's instance exists while it is stopped here, and has the output of its last copy.
-    else if (splitServiceKey(key).level > 0 && backend.names({ of: 'instances', service: key }).length === 0)
+    else if (
+      splitServiceKey(key).level > 0 &&
+      backend.names({ of: 'instances', service: key }).length === 0
+    )
       names.add(places(key).at(-1)?.choice);
   }
   // Once the oldest placements are forgotten, any child may have had an instance.

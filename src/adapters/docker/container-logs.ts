@@ -46,7 +46,8 @@ export async function* readContainerLogs(
       if (container === null && containerId === undefined)
         throw new CodedError('not_found', `instance ${id}`);
       if (container === null) return;
-      if (query.onDiscarded && (await isLogRestarted(engine, container, sinceMs))) query.onDiscarded();
+      if (query.onDiscarded && (await isLogRestarted(engine, container, sinceMs)))
+        query.onDiscarded();
       if (query.previous) return yield* readEndedRuns(engine, container, { ...query, signal });
       // Read a new container from the beginning, and the same container from where reading stopped.
       if (container.Id !== containerId) since = sinceMs ? toSeconds(sinceMs) : undefined;

@@ -39,7 +39,10 @@ it('adds to the output of an id without repeating it, and marks what is missing'
   await outputs.keep('web-1', Buffer.from(first));
   await outputs.keep('web-2', BYE);
   for (const output of [second, second, '']) await outputs.keep('web-1', Buffer.from(output));
-  expect([outputs.ids(), String(outputs.read('web-1'))]).toEqual([['web-2', 'web-1'], first + second]);
+  expect([outputs.ids(), String(outputs.read('web-1'))]).toEqual([
+    ['web-2', 'web-1'],
+    first + second,
+  ]);
 
   await outputs.keep('web-3', Buffer.from(second), { atStart: true, atEnd: true });
   expect(String(outputs.read('web-3'))).toBe(

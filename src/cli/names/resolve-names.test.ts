@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiRig, connectCluster, connection, startApi } from '../../api/testing/api-rig.ts';
 import { fullId, fullName } from '../../core/base/namespaces.ts';
 import { parentKey } from '../../core/base/parent-key.ts';
-import { StagedNode } from '../testing/staged-node.ts';
 import { CliRig } from '../testing/cli-rig.ts';
+import { StagedNode } from '../testing/staged-node.ts';
 import { childView, instanceView, NOW_MS, serviceView } from '../testing/views.ts';
 
 describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
@@ -29,7 +29,10 @@ describe.each(['default', 'team'])('in the namespace %s', (namespace) => {
       child: 'munich',
       node: 'munich/box',
     });
-    munich.backend.putInstance(`${id}.2.3`, parentKey(service, 2), `${id}.2`, { child: 'box', node: 'box' });
+    munich.backend.putInstance(`${id}.2.3`, parentKey(service, 2), `${id}.2`, {
+      child: 'box',
+      node: 'box',
+    });
     new StagedNode(munich.backend, 'box').running.set(`${id}.2.3`, [[1, 'sold']]);
     for (const [at, { backend }] of [rig, eu, munich].entries())
       backend.logs.set([id, 2, 3].slice(0, at + 1).join('.'), () => Readable.from(['sold\n']));

@@ -1,7 +1,7 @@
 /** Filters the output that this node has of current and removed instances. */
 import { LimitedQueue } from '../../async/limited-queue.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { abortAfter } from '../../async/sleep.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {

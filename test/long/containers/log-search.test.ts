@@ -31,7 +31,12 @@ inOwnNetwork('a search finds the output of earlier containers', import.meta.file
         stopGrace: '100ms',
         update: { provenAfter: '1s' },
       };
-      const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'db' }, spec };
+      const manifest = {
+        apiVersion: 'tendril/v1',
+        kind: 'Service',
+        metadata: { name: 'db' },
+        spec,
+      };
       return cli('apply -f - --wait --yes', JSON.stringify(manifest));
     };
     const expectFound = (...texts: string[]) =>

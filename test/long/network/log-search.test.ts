@@ -60,9 +60,9 @@ test('a team searches all releases of its application at all sites, and nothing 
   expect(await search('shop', '--grep', 'ERROR')).toEqual(
     atBoth(...FIRSTS, 'shop-old.retail ERROR of a removed member'),
   );
-  expect(await search('shop/till', '--grep', '^error.*v2', '-i', '-n', '1', '--site', 'south')).toEqual([
-    'south/graz shop-till.retail error last of v2',
-  ]);
+  expect(
+    await search('shop/till', '--grep', '^error.*v2', '-i', '-n', '1', '--site', 'south'),
+  ).toEqual(['south/graz shop-till.retail error last of v2']);
   expect(await search('shop', '--until', '1h')).toEqual([]);
   await site.apply('root', 'private');
   expect((await team.cli('logs', 'private.default', '--grep', 'a')).exitCode).toBe(4);
@@ -75,7 +75,10 @@ test('only matches cross the uplink', async () => {
     await search('shop/till', '--site', 'ulm', ...words);
     return wire.bytes - before;
   };
-  const [few, all] = [await bytesOf('--grep', 'ERROR'), await bytesOf('--grep', 'sold.*0$', '-n', '4000')];
+  const [few, all] = [
+    await bytesOf('--grep', 'ERROR'),
+    await bytesOf('--grep', 'sold.*0$', '-n', '4000'),
+  ];
   expect(few).toBeLessThan(20_000);
   expect(all).toBeGreaterThan(50 * few);
 }, 120_000);

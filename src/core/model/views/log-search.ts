@@ -89,7 +89,8 @@ export function isSearched(id: string, key: string, instance: string | undefined
 /** Translates the result of a child to its parent's names, and cuts names that cannot exist. */
 export function fromChild(result: LogResult, child: string, kind: 'node' | 'cluster'): LogResult {
   const cut = (name: string) => name.slice(0, limits.nodePathLength);
-  const below = (path: string) => (kind === 'node' || path === '' ? child : cut(`${child}/${path}`));
+  const below = (path: string) =>
+    kind === 'node' || path === '' ? child : cut(`${child}/${path}`);
   const move = <Item extends LogOrigin>(item: Item): Item => ({
     ...item,
     site: kind === 'node' ? '' : below(item.site),

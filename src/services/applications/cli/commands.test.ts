@@ -5,9 +5,9 @@
 
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { StagedNode } from '../../../cli/testing/staged-node.ts';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from '../../../cli/testing/cli-rig.ts';
+import { StagedNode } from '../../../cli/testing/staged-node.ts';
 import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
 import { must } from '../../../core/base/assert.ts';
 import { partsOf } from '../core/member-requests.ts';
