@@ -139,7 +139,7 @@ test('a node that the service has left is asked, even after its placement is for
   expect((await rig.run('logs other --grep moved')).code).toBe(3);
 });
 
-test('log-search/no-silent-omission: an offline site is named, unless it never had the service', async () => {
+test('logs/no-silent-omission: an offline site is named, unless it never had the service', async () => {
   south.backend.putChild('graz', 'cluster', 'silent');
   south.backend.putChild('bonn', 'cluster', 'silent');
   expect(await rig.run('logs pos --grep error')).toEqual({

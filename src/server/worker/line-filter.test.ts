@@ -4,7 +4,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { formatTimestamp } from '../../formats/timed-lines.ts';
 import { LineFilter } from './line-filter.ts';
 
-test('log-search/never-stalls: other work runs between the turns of all costly searches', async () => {
+test('logs/never-stalls: other work runs between the turns of all costly searches', async () => {
   // Each test of the pattern takes a whole turn.
   let [nowMs, tests, mostInARow] = [0, 0, 0];
   const rests: number[] = [];

@@ -1,7 +1,7 @@
 /**
  * Selects the lines of a node's output that match a pattern and a time range.
  *
- *  - log-search/never-stalls: All filters of a node take turns, and after each turn the node has as
+ *  - logs/never-stalls: All filters of a node take turns, and after each turn the node has as
  *    much time for its other work. A turn exceeds `TURN_MS` by at most one test of a window.
  */
 import { SerialQueue } from '../../async/serial-queue.ts';

@@ -1,8 +1,8 @@
 /**
- * A search in the output of services (constellations 4.8). Each orchestrator passes the query to its
+ * A search in the output of services (constellations 4.8). An orchestrator passes the query to its
  * children, the nodes filter, and each level merges the results in the same way.
  *
- *  - log-search/no-silent-omission: A result that may lack a matching line says so in `unanswered`,
+ *  - logs/no-silent-omission: A result that may lack a matching line says so in `unanswered`,
  *    `gaps` or `isTruncated`, unless the line's instance has expired on its node.
  */
 import * as z from 'zod/mini';
@@ -56,7 +56,7 @@ const logLineSchema = z.strictObject({
   ...originShape,
   text: z.string(),
 });
-export type LogLine = z.output<typeof logLineSchema>;
+type LogLine = z.output<typeof logLineSchema>;
 
 export const logResultSchema = z.strictObject({
   /** Oldest first. */
