@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// d54239fd7afa782fbec53e3df8e33185e1aac88424e7be206f2b804e3a1de428
+// 2ad4f248efa6a634287a1391c5913527388c061d2a735c18eba43dbad977f86a
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -453,38 +453,6 @@ export interface paths {
     /** Returns the instance that DNS resolves to for a user with this address */
     get: operations["resolveService"];
   };
-  "/v1/site-settings": {
-    /** Lists the values and secrets of sites, each with its source and its sites */
-    get: operations["listSiteSettings"];
-  };
-  "/v1/configs/{name}/keys": {
-    /**
-     * Sets or removes single keys of a config
-     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
-     */
-    post: operations["changeConfigKeys"];
-  };
-  "/v1/secrets/{name}/keys": {
-    /**
-     * Sets or removes single keys of a secret
-     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
-     */
-    post: operations["changeSecretKeys"];
-  };
-  "/v1/valuesets/{name}/keys": {
-    /**
-     * Sets or removes single keys of a valueset
-     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
-     */
-    post: operations["changeValueSetKeys"];
-  };
-  "/v1/sites/{name}/keys": {
-    /**
-     * Sets or removes single keys of a site
-     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
-     */
-    post: operations["changeSiteKeys"];
-  };
   "/v1/instances": {
     /**
      * Lists all instances, or the instances of one service
@@ -506,9 +474,16 @@ export interface paths {
   "/v1/instances/{id}/logs": {
     /**
      * Returns the output of an instance as text
-     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
+     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. grep, ignoreCase: only the lines that match, as for searchLogs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
      */
     get: operations["getInstanceLogs"];
+  };
+  "/v1/logs": {
+    /**
+     * Searches the output of services, an application or an instance at all sites
+     * @description Name an application, an instance, or services separated by commas. grep: a regular expression in the syntax of RE2. sinceMs, untilMs: milliseconds since the Unix epoch, inclusive. runs: all includes ended instances, and is the default with grep, sinceMs or untilMs; previous selects the output from before the last restart or update. tail: the number of matching lines of each instance. limit: the number of lines in all, of which the newest are returned. withinMs: how long to wait for sites and nodes. The result is complete only if unanswered and gaps are empty and isTruncated is false.
+     */
+    get: operations["searchLogs"];
   };
   "/v1/rebalance": {
     /**
@@ -7378,27 +7353,6 @@ export interface components {
       bits: number;
       cells: components["schemas"]["Shared_06177a68"][];
     };
-    Shared_bbba17e0: {
-      items: components["schemas"]["ApplyResult"][];
-      preview?: {
-        effects: {
-          service: string;
-          action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
-          sites: string[];
-        }[];
-        harms: {
-          field: string;
-          message: string;
-        }[];
-        basis: string;
-      };
-      services?: {
-        name: string;
-        version: number;
-        revisedAtMs: number;
-        isRevised: boolean;
-      }[];
-    };
     Shared_f220e13e: {
       id: string;
       name: string;
@@ -13028,180 +12982,6 @@ export interface operations {
       };
     };
   };
-  listSiteSettings: {
-    parameters: {
-      query?: {
-        site?: string;
-      };
-      path?: never;
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": {
-            items: {
-              name: string;
-              source: string;
-              sites: string;
-              at: string[];
-              value?: string;
-              keys?: string[];
-              application?: string;
-            }[];
-          };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  changeConfigKeys: {
-    parameters: {
-      query?: {
-        dryRun?: "true" | "false";
-        basis?: string;
-      };
-      path: {
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          keys: {
-            [key: string]: string | null;
-          };
-          create?: {
-            [key: string]: string;
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Shared_bbba17e0"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  changeSecretKeys: {
-    parameters: {
-      query?: {
-        dryRun?: "true" | "false";
-        basis?: string;
-      };
-      path: {
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          keys: {
-            [key: string]: string | null;
-          };
-          create?: {
-            [key: string]: string;
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Shared_bbba17e0"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  changeValueSetKeys: {
-    parameters: {
-      query?: {
-        dryRun?: "true" | "false";
-        basis?: string;
-      };
-      path: {
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          keys: {
-            [key: string]: string | null;
-          };
-          create?: {
-            [key: string]: string;
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Shared_bbba17e0"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  changeSiteKeys: {
-    parameters: {
-      query?: {
-        dryRun?: "true" | "false";
-        basis?: string;
-      };
-      path: {
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          keys: {
-            [key: string]: string | null;
-          };
-          create?: {
-            [key: string]: string;
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Shared_bbba17e0"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
   listInstances: {
     parameters: {
       query?: {
@@ -13288,6 +13068,8 @@ export interface operations {
         sinceMs?: number;
         timestamps?: "true" | "false";
         previous?: "true" | "false";
+        grep?: string;
+        ignoreCase?: "true" | "false";
         node?: string;
       };
       path: {
@@ -13299,6 +13081,57 @@ export interface operations {
       200: {
         content: {
           "text/plain": string;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  searchLogs: {
+    parameters: {
+      query?: {
+        service?: string;
+        application?: string;
+        instance?: string;
+        runs?: "current" | "all" | "previous";
+        grep?: string;
+        ignoreCase?: "true" | "false";
+        sinceMs?: number;
+        untilMs?: number;
+        tail?: number;
+        limit?: number;
+        withinMs?: number;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            lines: {
+              atMs: number;
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+              text: string;
+            }[];
+            isTruncated: boolean;
+            unanswered: {
+              name: string;
+              reason: string;
+            }[];
+            gaps: {
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+            }[];
+          };
         };
       };
       default: {
@@ -14405,10 +14238,7 @@ export interface operations {
       query?: {
         limit?: number;
         after?: number;
-        before?: number;
         withinMs?: number;
-        sinceMs?: number;
-        untilMs?: number;
         user?: string;
         action?: string;
         subject?: string;
@@ -19598,7 +19428,27 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_bbba17e0"];
+          "application/json": {
+            items: components["schemas"]["ApplyResult"][];
+            preview?: {
+              effects: {
+                service: string;
+                action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
+                sites: string[];
+              }[];
+              harms: {
+                field: string;
+                message: string;
+              }[];
+              basis: string;
+            };
+            services?: {
+              name: string;
+              version: number;
+              revisedAtMs: number;
+              isRevised: boolean;
+            }[];
+          };
         };
       };
       default: {
