@@ -213,6 +213,7 @@ const WORK_ROWS = [
   row('POST /v1/instances/:id/unlock', WRITERS, instance),
   row('GET /v1/volume-moves', READERS),
   row('GET /v1/debug/:name/exec', WRITERS, { ...service, query: 'command=id' }),
+  row('GET /v1/debug/:name/exec-all', WRITERS, { ...service, query: 'command=id' }),
   row('GET /v1/debug/:name/download', WRITERS, { ...instance, query: 'path=data' }),
   row('GET /v1/debug/:name/upload', WRITERS, { ...instance, query: 'path=data&name=x' }),
   row('GET /v1/debug/:name/forward', WRITERS, { name: (one) => `service/${fullNameOf(one)}` }),

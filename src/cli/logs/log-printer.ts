@@ -29,14 +29,14 @@ export class LogPrinter {
   }
 
   /** Prints a line to standard output, and an error as a warning. */
-  async print(entry: LogPiece): Promise<void> {
+  async print(entry: LogPiece, output: Output = this.shell.stdout): Promise<void> {
     const { label } = entry;
     if (entry.type === 'error') warn(this.shell, label, entry.error.message);
     if (entry.type !== 'line') return;
     const { place } = painter(wantsColour(this.shell));
     this.#width = Math.max(this.#width, label.length);
     const prefix = place(printable(label).padEnd(this.#width));
-    await writeOutput(this.shell.stdout, `${prefix} | ${entry.line}\n`);
+    await writeOutput(output, `${prefix} | ${entry.line}\n`);
   }
 }
 

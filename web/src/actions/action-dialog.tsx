@@ -55,7 +55,7 @@ interface ActionDialogProps extends Closable {
 
 export function ActionDialog(props: ActionDialogProps) {
   const { verb, subject, action, isDestructive, onClose, children } = props;
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, clearError, error, isBusy } = useAttempt();
   const clusters = action?.below?.length
     ? [...clusterPath.value, ...action.below]
     : clusterPath.value;
@@ -71,7 +71,7 @@ export function ActionDialog(props: ActionDialogProps) {
   };
   return (
     <Dialog title={`${verb} ${subject}`} onClose={onClose}>
-      <form onSubmit={submit} aria-busy={isBusy}>
+      <form onSubmit={submit} onInput={clearError} aria-busy={isBusy}>
         {children}
         <ErrorNotice error={error} />
         <div class="dialog-foot">

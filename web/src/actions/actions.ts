@@ -82,6 +82,11 @@ export function rollBackApplication(name: string, to: number): Action {
   return { command: [...command, '--to', String(to)], path, body: { to } };
 }
 
+export function deleteService(name: string): Action {
+  const path = `/v1/services/${encodeURIComponent(name)}`;
+  return { command: ['delete', 'service', name], method: 'DELETE', path };
+}
+
 export function deleteApplication(name: string): Action {
   const path = `/v1/applications/${encodeURIComponent(name)}`;
   return { command: ['delete', 'application', name], method: 'DELETE', path };

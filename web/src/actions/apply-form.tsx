@@ -9,6 +9,7 @@ import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views/views.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
 import type { openEditor } from '../editor/editor.ts';
+import { useDraft } from '../state/draft.ts';
 import type { Closable } from './action-dialog.tsx';
 import { ApplyResults } from './apply-results.tsx';
 import { Command } from './command.tsx';
@@ -36,11 +37,17 @@ interface ApplyFormProps extends Closable {
 }
 
 export function ApplyForm({ openEditor, namespace, service, onClose }: ApplyFormProps) {
-  const [manifest, setManifest] = useState<ManifestText>(() => ({
+  const [savedText] = useState(() =>
+    service ? comparableManifest('Service', service.name, service) : '',
+  );
+  const [draft, forget] = useDraft<ManifestText>(`manifest ${service?.name ?? ''}`, {
     name: null,
-    text: service ? comparableManifest('Service', service.name, service) : '',
-  }));
-  const [savedText] = useState(manifest.text);
+    text: savedText,
+  });
+  const manifest = draft.value;
+  const setManifest = (next: ManifestText): void => {
+    draft.value = next;
+  };
   const [review, setReview] = useState<Review | null>(null);
   if (review === null)
     return (
@@ -54,7 +61,11 @@ export function ApplyForm({ openEditor, namespace, service, onClose }: ApplyForm
       />
     );
   const words = wordsFor('apply', manifest, namespace);
-  return <Changes words={words} review={review} setReview={setReview} onClose={onClose} />;
+  const advance = (next: Review | null): void => {
+    if (next?.isApplied && !next.items.some(({ effect }) => effect === 'refused')) forget();
+    setReview(next);
+  };
+  return <Changes words={words} review={review} setReview={advance} onClose={onClose} />;
 }
 
 function wordsFor(verb: string, { name }: ManifestText, namespace: string): string[] {
@@ -78,7 +89,7 @@ function Editor({
   setManifest,
   setReview,
 }: EditorProps) {
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, clearError, error, isBusy } = useAttempt();
   const preview = (event: Event): void => {
     event.preventDefault();
     void attempt(async () => {
@@ -94,7 +105,10 @@ function Editor({
     const editor = openEditor(frame.current, {
       text: opened.text,
       savedText,
-      onChange: (text) => setManifest({ name: null, text }),
+      onChange: (text) => {
+ clearError();
+ setManifest({ name: null, text });
+ },
       findErrors: (text) => findManifestErrors(text, namespace),
     });
     return () => editor.destroy();
@@ -106,9 +120,12 @@ function Editor({
       const read = await readManifestFile(file);
       // Otherwise, choosing the same file again would not be a change.
       input.value = '';
-      setManifest(read);
-      setOpened(read);
+      replace(read);
     });
+  const replace = (next: ManifestText): void => {
+    setManifest(next);
+    setOpened(next);
+  };
   return (
     <form onSubmit={preview} aria-busy={isBusy}>
       <div class="section-head">
@@ -130,6 +147,11 @@ function Editor({
       <ErrorNotice error={error} />
       <div class="dialog-foot">
         <Command words={wordsFor('diff', manifest, namespace)} />
+        {manifest.text !== savedText && (
+          <button type="button" onClick={() => replace({ name: null, text: savedText })}>
+            Discard changes
+          </button>
+        )}
         <button type="submit" class="primary">
           Preview
         </button>

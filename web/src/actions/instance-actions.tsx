@@ -13,13 +13,15 @@ const TARGETS_MS = 30_000;
 const TARGETS_SUGGESTED = 50;
 
 export function InstanceActions({ instance }: { readonly instance: InstanceView }) {
-  const { id, child } = instance;
+  const { id, child, copies, state } = instance;
   if (child === null) return null;
   const namespace = namespaceOfId(id);
+  const mayRun = state === 'RUNNING' || state === 'STARTING' || (copies && state !== 'STOPPED');
+  const replicas = services.value.find(({ name }) => name === instance.service)?.spec.replicas;
   return (
     <>
-      {may('instances.exec', namespace) && <TerminalButton name={id} />}
-      {may('services.write', namespace) && (
+      {mayRun && may('instances.exec', namespace) && <TerminalButton name={id} />}
+      {typeof replicas === 'number' && may('services.write', namespace) && (
         <DialogButton label="Migrate">
           {(close) => <MigrateDialog instance={instance} onClose={close} />}
         </DialogButton>

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
-import { operate, rollBack, scale } from './actions.ts';
+import { deleteService, operate, rollBack, scale } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';
 import { RollbackButton } from './rollback-dialog.tsx';
 
@@ -32,6 +32,11 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
       {lifecycle}
       {!isMember && <RollbackButton name={name} history={history} actionFor={rollBack} />}
       {!isMember && <ApplyButton needs="services.write" service={service} />}
+      {!isMember && (
+        <ActionButton verb="Delete" subject={name} action={deleteService(name)} isDestructive>
+          <p>Its instances stop at every site, and its history is deleted. Its volumes are kept.</p>
+        </ActionButton>
+      )}
     </>
   );
 }

@@ -13,5 +13,7 @@ export function useAttempt() {
     await work().catch((cause: unknown) => setError(toRequestError(cause)));
     setBusy(false);
   };
-  return { attempt, error, isBusy };
+  /** For an edit, after which the error may no longer apply. */
+  const clearError = () => setError(null);
+  return { attempt, clearError, error, isBusy };
 }

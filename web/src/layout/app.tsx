@@ -7,6 +7,7 @@ import { Badge } from '../components/badge.tsx';
 import { Page } from '../components/page.tsx';
 import { Empty, ErrorNotice, Loading, Notice } from '../components/states.tsx';
 import { formatAddress } from '../state/address.ts';
+import { eraseDrafts } from '../state/draft.ts';
 import { connectionError, isLoaded } from '../state/live.ts';
 import { chooseNamespace } from '../state/namespace.ts';
 import { href, route } from '../state/router.ts';
@@ -102,6 +103,7 @@ function TopBar() {
 
 function leave(): void {
   chooseNamespace('');
+  eraseDrafts();
   signOut(null);
 }
 

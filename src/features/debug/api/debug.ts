@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import type { Api, RouteContext } from '../../../api/context.ts';
@@ -13,6 +13,8 @@ import { flag, integerText, nameParamsSchema } from '../../../api/schemas.ts';
 import { superviseWebSocket } from '../../../api/web-sockets.ts';
 import { namespaceOfTarget } from '../../../core/access/scopes.ts';
 import type { ErrorCode } from '../../../core/model/errors.ts';
+import { parseSelector, type Selector } from '../../../core/model/selector.ts';
+import { debugLimits } from '../core/limits.ts';
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import {
   type DebugAction,
@@ -39,6 +41,13 @@ const execQuerySchema = z.strictObject({
   terminal: z.optional(terminalTypeSchema),
   rows: z.optional(integerText(65_535)),
   columns: z.optional(integerText(65_535)),
+});
+const execAllQuerySchema = z.strictObject({
+  command: execQuerySchema.shape.command,
+  /** Matches the declared labels of sites. */
+  selector: z.optional(z.string()),
+  parallel: z.optional(integerText(debugLimits.execSitesAtOnceMax, 1)),
+  timeoutMs: z.optional(integerText(2 ** 31 - 1, 1)),
 });
 const shellQuerySchema = z.extend(execQuerySchema, {
   command: z.optional(
@@ -71,27 +80,64 @@ function streamsOf(query: z.output<typeof shellQuerySchema>) {
   return { hasInput: stdin, terminal };
 }
 
-/** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
-export type ServeDebugSession = (
-  request: IncomingMessage,
-  order: DebugOrder,
-  user: UserBackend,
-) => Promise<void>;
+export interface SiteChoice {
+  readonly selector: Selector;
+  readonly parallel: number;
+  /** For each site. */
+  readonly timeoutMs: number | undefined;
+  readonly checkUpgrade: () => void;
+}
 
-export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSession): void {
+type DebugRequest = [request: IncomingMessage, order: DebugOrder, user: UserBackend];
+
+/** Each method takes over the socket of the request, or rejects with a `CodedError`. */
+export type OpenDebugRelay = () => Promise<{
+  serveUser(...request: DebugRequest): Promise<void>;
+  serveSites(...request: [...DebugRequest, SiteChoice]): Promise<void>;
+}>;
+
+function superviseUpgrade(context: RouteContext, reply: FastifyReply): void {
+  if (!isUpgrade(reply.request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
+  superviseWebSocket(context, reply);
+}
+
+function orderOf({ principal, trace }: FastifyRequest, instance: string, action: DebugAction) {
+  return { instance, action, actor: principal.name, trace: trace?.context };
+}
+
+export function execAllRoute(api: Api, context: RouteContext, openRelay: OpenDebugRelay): void {
+  api.get(
+    '/v1/debug/:name/exec-all',
+    options('execAtSites', 'Runs a command in a service at all of its sites', execAllQuerySchema),
+    async (request, reply) => {
+      const { backend, params, query } = request;
+      backend.require('instances.exec', { namespace: namespaceOfTarget(params.name), level: 0 });
+      const selector = query.selector === undefined ? null : parseSelector(query.selector);
+      if (selector?.ok === false) throw invalid('selector', selector.error);
+      const action = { type: 'exec', command: query.command, hasInput: false } as const;
+      await (await openRelay()).serveSites(request.raw, orderOf(request, params.name, action), backend, {
+        selector: selector?.value ?? [],
+        parallel: query.parallel ?? debugLimits.execSitesAtOnce,
+        timeoutMs: query.timeoutMs,
+        checkUpgrade: () => superviseUpgrade(context, reply),
+      });
+      reply.hijack();
+    },
+  );
+}
+
+export function debugRoutes(api: Api, context: RouteContext, openRelay: OpenDebugRelay): void {
   const open = async (reply: FastifyReply, instance: string, action: DebugAction) => {
     const { request } = reply;
-    const { principal } = request;
     if (action.type === 'shell') request.backend.require('nodes.shell');
     else
       request.backend.require('instances.exec', {
         namespace: namespaceOfTarget(instance),
         level: 0,
       });
-    if (!isUpgrade(request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
-    superviseWebSocket(context, reply);
-    const order = { instance, action, actor: principal.name, trace: request.trace?.context };
-    await serve(request.raw, order, request.backend);
+    superviseUpgrade(context, reply);
+    const relay = await openRelay();
+    await relay.serveUser(request.raw, orderOf(request, instance, action), request.backend);
     reply.hijack();
   };
 

@@ -12,7 +12,7 @@ import { DebugSocket } from '../../../formats/debug-socket.ts';
 import type { DebugControl } from '../core/schema.ts';
 import { controlFrame, dataFrames, END_OF_INPUT, parseFrame } from '../formats/debug-frames.ts';
 
-type DebugRoute = 'exec' | 'download' | 'upload' | 'forward' | 'shell';
+type DebugRoute = 'exec' | 'exec-all' | 'download' | 'upload' | 'forward' | 'shell';
 
 export interface DebugListener {
   /** Called when the node has opened the session. For `name`, see `DebugControl`. */
@@ -47,11 +47,9 @@ export class DebugClient {
     route: DebugRoute,
     query: URLSearchParams,
   ): Promise<DebugClient> {
-    const isShell = route === 'shell';
-    const name = isShell ? target : inNamespace(await withFullKind(target), transport.namespace);
-    const path = `/v1/debug/${encodeURIComponent(name)}/${route}?${query}`;
+    const path = await debugPathOf(transport, target, route, query);
     const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
-    return new DebugClient(socket, transport, isShell);
+    return new DebugClient(socket, transport, route === 'shell');
   }
 
   /**
@@ -132,6 +130,16 @@ export class DebugClient {
       return new HintedError(code, `${instance}: ${problem}`, [], `Check it: ${describe}`);
     return new CodedError(isErrorCode(code) ? code : 'unavailable', problem);
   }
+}
+
+export async function debugPathOf(
+  { namespace }: ApiTransport,
+  target: string,
+  route: DebugRoute,
+  query: URLSearchParams,
+): Promise<string> {
+  const name = route === 'shell' ? target : inNamespace(await withFullKind(target), namespace);
+  return `/v1/debug/${encodeURIComponent(name)}/${route}?${query}`;
 }
 
 /** Expands an abbreviated kind for the API, for example `svc/web` to `service/web`. */

@@ -1,9 +1,9 @@
 /** `tendril exec INSTANCE [-it] -- COMMAND` */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { withTransport } from '../../../cli/connect.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import { withInstance } from '../../../cli/names/with-instance.ts';
-import { addExamples } from '../../../cli/options.ts';
+import { addExamples, durationOption, wholeNumber } from '../../../cli/options.ts';
 import { reportError } from '../../../cli/report-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -14,6 +14,14 @@ import { DebugClient } from './debug-client.ts';
 export interface ExecFlags {
   readonly stdin?: boolean;
   readonly tty?: boolean;
+}
+
+interface SiteFlags {
+  readonly allSites?: boolean;
+  readonly selector?: string;
+  readonly parallel?: number;
+  readonly timeout?: number;
+  readonly output?: 'text' | 'json';
 }
 
 /** The same exit code as in shells and Docker. */
@@ -30,7 +38,22 @@ export function register(program: Command, shell: Shell): void {
     .argument('<name>', 'instance, or a service to use one of its ready instances')
     .argument('<command...>', 'the program and its arguments; no shell interprets them')
     .option('-i, --stdin', 'pass standard input to the command')
-    .option('-t, --tty', 'allocate a terminal for the command');
+    .option('-t, --tty', 'allocate a terminal for the command')
+    .addOption(
+      new Option(
+        '--all-sites',
+        'run it once at each site of the service; exit with 1 if it fails at one, or 7 if one is offline',
+      ).conflicts(['stdin', 'tty']),
+    )
+    .addOption(
+      new Option('-l, --selector <labels>', 'like --all-sites, for the Sites with these labels')
+        .implies({ allSites: true }),
+    )
+    .option('--parallel <count>', 'with --all-sites: sites at once (default: 100)', wholeNumber)
+    .option('--timeout <duration>', 'with --all-sites: kill it at a site after this time', durationOption)
+    .addOption(
+      new Option('-o, --output <format>', 'with --all-sites: labelled text, or JSON lines').choices(['text', 'json']),
+    );
   addExamples(
     command,
     'tendril exec web-3 -- ls -l',
@@ -38,7 +61,20 @@ export function register(program: Command, shell: Shell): void {
     'tendril exec shop/db -- pg_isready',
     'tendril exec pos --site ulm -- df -h',
     'tendril exec db -i -- psql < dump.sql',
-  ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {
+    "tendril exec shop/db --all-sites -- psql -U postgres -Atc 'select count(*) from sales'",
+  ).action(async (name: string, words: string[], flags: ExecFlags & SiteFlags, called: Command) => {
+    const { allSites, output, parallel, selector, timeout: timeoutMs } = flags;
+    if (allSites) {
+      const query = queryOf(shell, words, {});
+      for (const [key, value] of Object.entries({ parallel, selector, timeoutMs }))
+        if (value !== undefined) query.set(key, String(value));
+      const { execAtSites } = await import('./exec-all.ts');
+      return withTransport(shell, called, (transport) =>
+        execAtSites(transport, shell, { name, query, isJson: output === 'json' }),
+      );
+    }
+    if ((output ?? parallel ?? timeoutMs) !== undefined)
+      throw new InvalidArgumentError('--parallel, --timeout and --output need --all-sites');
     const exitCode = await withTransport(shell, called, (transport) =>
       withInstance(transport, name, async (at, target) =>
         attach(

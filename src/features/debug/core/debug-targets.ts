@@ -10,6 +10,7 @@ import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceState } from '../../../core/model/instance-state.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
@@ -77,12 +78,16 @@ export function findForParent(
  */
 export function chooseTarget(
   context: ViewContext,
-  { instances, what }: Omit<DebugCandidates, 'scope'>,
+  { instances: all, what }: Omit<DebugCandidates, 'scope'>,
   order: DebugOrder,
   soleNode?: string,
 ): DebugTarget {
   const { observations, state } = context;
   const pathTo = (child: string) => (order.path ? `${order.path}/${child}` : child);
+  const [next] = order.site === undefined ? [] : splitSitePath(order.site);
+  const instances = all.filter(
+    ({ child }) => next === undefined || next === (isCluster(state, child) ? child : ''),
+  );
   checkOneSite(state, instances, what, pathTo);
   const views = instances.map((instance) => instanceView(instance, context));
   // Files can also be copied while the service is stopped, which is how a database is restored.

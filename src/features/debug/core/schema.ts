@@ -64,6 +64,8 @@ export const debugOrderSchema = z.object({
    * The path to the child from the orchestrator that the user has addressed, such as `south/ulm`.
    */
   path: z.optional(z.string()),
+  /** Only an instance at this site may be chosen. Empty for the receiver's own nodes. */
+  site: z.optional(z.string()),
   trace: z.optional(z.object(traceContextSchema.shape)),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;

@@ -5,7 +5,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer } from 'ws';
+import { type WebSocket, WebSocketServer } from 'ws';
 import { join } from '../../../adapters/streams/join.ts';
 import { type StreamRequest, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { ACTIONS_HEADER } from '../../../api/access/forwarded-actions.ts';
@@ -25,11 +25,17 @@ import type { SoleNode } from '../../../server/orchestrator/dial-child.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
 import {
   chooseTarget,
+  type DebugCandidates,
   type DebugTarget,
   findForParent,
   findForUser,
   findNodeTarget,
 } from '../core/debug-targets.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
+import type { SiteChoice } from '../api/debug.ts';
+import { type ExecSite, findExecSites } from '../core/exec-sites.ts';
+import type { SiteEvent, SiteResult } from '../core/site-events.ts';
+import { runAtSite } from './site-command.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
 import {
   controlFrame,
@@ -73,11 +79,8 @@ export class DebugRelay {
     backend: UserBackend,
   ): Promise<void> {
     const [target, order] = this.#resolve(written, backend.principal);
-    await this.#record(target, order, backend.recordAction);
-    const addHeader = (lines: string[]) =>
-      lines.push(`${ACTIONS_HEADER}: ${backend.actionsHeader}`);
-    this.#webSockets.on('headers', addHeader);
-    this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
+    await this.#record(subjectOf({ ...order, ...target }), order, backend.recordAction);
+    this.#upgrade(request, backend, (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
       void user.send(chosenFrame(target));
@@ -92,6 +95,60 @@ export class DebugRelay {
         .catch((error: unknown) => user.send(failureFrame(codedOf(error, target.child))))
         .finally(() => user.close());
     });
+  }
+
+  /**
+   * Like `serveUser`, for a command at all sites (debug/every-site-accounted). It checks everything
+   * before `checkUpgrade`, because a browser learns the cause of a refusal from a plain request.
+   */
+  async serveSites(
+    request: IncomingMessage,
+    written: DebugOrder,
+    backend: UserBackend,
+    { checkUpgrade, parallel, selector, timeoutMs }: SiteChoice,
+  ): Promise<void> {
+    const [candidates, order] = this.#findCandidates(written, backend.principal);
+    const sites = findExecSites(this.#context(), candidates, selector);
+    if (sites.length === 0)
+      throw new CodedError(
+        'not_found',
+        `${candidates.what} at ${selector.length > 0 ? 'a site with these labels' : 'any site'}`,
+      );
+    checkUpgrade();
+    await this.#record(candidates.what.replace(' ', '/'), order, backend.recordAction);
+    this.#upgrade(request, backend, async (webSocket) => {
+      const user = new DebugSocket(webSocket);
+      const send = (event: SiteEvent) => user.send(Buffer.from(JSON.stringify(event)));
+      const closed = new AbortController();
+      const { signal } = closed;
+      webSocket.once('close', () => closed.abort());
+      const run = async ({ isOnline, name: site, path }: ExecSite): Promise<SiteResult> => {
+        if (!isOnline) return { type: 'offline', site, problem: 'offline' };
+        const open = () => {
+          // A release may have replaced the instances while this site waited for its turn.
+          const [current] = this.#findCandidates(written, backend.principal);
+          const own = { ...order, site: path };
+          const soleNode = this.#components.soleNode()?.name;
+          return this.#open(chooseTarget(this.#context(), current, own, soleNode), own);
+        };
+        const { clock } = this.#components;
+        return runAtSite({ clock, open, send }, { signal, site, timeoutMs });
+      };
+      await send({ type: 'sites', sites: sites.map(({ name }) => name) });
+      const runInTurn = async () => {
+        for (let site = sites.shift(); site && !signal.aborted; site = sites.shift())
+          await send(await run(site));
+      };
+      await Promise.all(Array.from({ length: parallel }, runInTurn));
+      user.close();
+    });
+  }
+
+  #upgrade(request: IncomingMessage, backend: UserBackend, serve: (socket: WebSocket) => void) {
+    const addHeader = (lines: string[]) =>
+      lines.push(`${ACTIONS_HEADER}: ${backend.actionsHeader}`);
+    this.#webSockets.on('headers', addHeader);
+    this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), serve);
     this.#webSockets.off('headers', addHeader);
   }
 
@@ -100,10 +157,15 @@ export class DebugRelay {
     const soleNode = this.#components.soleNode()?.name;
     if (written.action.type === 'shell')
       return [findNodeTarget(context, written.instance, soleNode), written];
-    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
-    const candidates = findForUser(context.state, written.instance, isReachable);
-    const order = { ...written, hostPermissions: listHostPermissions(principal, candidates.scope) };
+    const [candidates, order] = this.#findCandidates(written, principal);
     return [chooseTarget(context, candidates, order, soleNode), order];
+  }
+
+  #findCandidates(written: DebugOrder, principal: Principal): [DebugCandidates, DebugOrder] {
+    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
+    const candidates = findForUser(this.#context().state, written.instance, isReachable);
+    const hostPermissions = listHostPermissions(principal, candidates.scope);
+    return [candidates, { ...written, hostPermissions }];
   }
 
   /**
@@ -121,7 +183,7 @@ export class DebugRelay {
       await writeFrame(parent, chosenFrame(target));
       const actor = `${order.actor} of the parent`;
       const own = { ...order, actor, trace: order.trace && contextFromParent(order.trace) };
-      await this.#record(target, own, (one) =>
+      await this.#record(subjectOf({ ...own, ...target }), own, (one) =>
         this.#components.outbox.record(one, { name: actor }),
       );
       const child = await this.#open(target, own);
@@ -136,7 +198,8 @@ export class DebugRelay {
   async #open(target: DebugTarget, order: DebugOrder): Promise<Duplex> {
     const { child, instance, path } = target;
     const trace = this.#continueTrace(target, order);
-    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path, trace }) };
+    const site = order.site && splitSitePath(order.site)[1];
+    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path, site, trace }) };
     const sole = this.#components.soleNode();
     if (sole?.name !== child)
       return (await this.#components.relay.openStream(child, headers)).stream;
@@ -164,12 +227,11 @@ export class DebugRelay {
   }
 
   async #record(
-    { instance }: DebugTarget,
+    subject: string,
     { action, actor }: DebugOrder,
     audit: (action: RecordedAction) => Promise<void>,
   ): Promise<void> {
     const { clock, driver } = this.#components;
-    const subject = subjectOf({ action, instance });
     const message = `${describeAction(action)}, by ${actor}`;
     if (action.type === 'forward') {
       const nowMs = clock.elapsedMs();

@@ -14,7 +14,7 @@ export const debugOnReplica: ReplicaFeature = {
       return relay;
     };
     return {
-      api: createDebugApi(async (...session) => (await openRelay()).serveUser(...session), {
+      api: createDebugApi(openRelay, {
         name: profile.name,
         read: services.get(debugInProcess).readLog,
       }),

@@ -12,7 +12,7 @@ import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
 import { artifactKind } from '../../artifacts/core/kind/kind.ts';
-import { newRunId } from './run-options.ts';
+import { newRunId } from '../core/run-id.ts';
 
 /**
  * Returns the files to send: the relative paths in the command that exist locally, plus those that
@@ -54,7 +54,7 @@ export async function withRunFiles<T>(
   const blobs = new BlobClient(client.transport);
   try {
     for (const { path, source } of files) {
-      const name = fullNameIn(client, 'artifact', newRunId('sent'));
+      const name = fullNameIn(client, 'artifact', newRunId('sent', Math.random()));
       const origins = await originsOf(guard, source);
       const { blob } = must(origins.at(-1), 'a blob');
       await sendContents(blobs, shell, origins, () => blobs.name(name, blob));

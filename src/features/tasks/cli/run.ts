@@ -11,7 +11,8 @@ import { fullId } from '../../../core/base/namespaces.ts';
 import { coverageSchema, type ServiceSpec } from '../../../core/model/spec/service.ts';
 import { RunClient } from './run-client.ts';
 import { filesToSend, type SentFile, withRunFiles } from './run-files.ts';
-import { newRunId, setOption } from './run-options.ts';
+import { newRunId } from '../core/run-id.ts';
+import { setOption } from './run-options.ts';
 import { endAs, showRun } from './run-output.ts';
 import { programOf, type RunProgram } from './run-program.ts';
 
@@ -65,7 +66,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril run -- resize.wasm photo.jpg',
   ).action(async (words: string[], flags: RunFlags, called: Command) => {
     const name = toName(basename(words[0] ?? '')) || 'run';
-    const id = fullId(newRunId(name), await chooseNamespace(shell, called));
+    const id = fullId(newRunId(name, Math.random()), await chooseNamespace(shell, called));
     const { detach, on: select, with: named = [], ...rules } = flags;
     const guard = await UploadGuard.open(shell, called.optsWithGlobals());
     const chosen = await programOf(shell, guard, words);

@@ -13,7 +13,8 @@ import { fullId, namespaceOf, shortName } from '../../../core/base/namespaces.ts
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
-import { newRunId, setOption } from './run-options.ts';
+import { newRunId } from '../core/run-id.ts';
+import { setOption } from './run-options.ts';
 import { endAs, explainWait, showRun, streamPart } from './run-output.ts';
 
 interface SubmitFlags {
@@ -46,7 +47,7 @@ function registerSubmit(group: Command, shell: Shell): void {
     async (written: string, flags: SubmitFlags, called: Command) => {
       await withClient(shell, called, async (client) => {
         const name = fullNameIn(client, 'task', written);
-        const id = fullId(newRunId(shortName(name)), namespaceOf(name));
+        const id = fullId(newRunId(shortName(name), Math.random()), namespaceOf(name));
         await new RunClient(client.transport).submit([{ id, name, parameters: flags.parameter }]);
         if (flags.follow) await followRun(client, shell, id);
         else shell.stdout.write(`${id}\n`);

@@ -47,7 +47,7 @@ function TokenForm({ onClose }: Closable) {
   const own = user.value?.user;
   const typed = useSignal({ holder: own ? `user ${own}` : '', ttl: '' });
   const [created, setCreated] = useState<NewToken | null>(null);
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, clearError, error, isBusy } = useAttempt();
   if (created) return <TokenOnce created={created} onClose={onClose} />;
   const [field = '', name = ''] = typed.value.holder.split(' ');
   const ttl = typed.value.ttl.trim() || undefined;
@@ -57,7 +57,7 @@ function TokenForm({ onClose }: Closable) {
     void attempt(async () => setCreated(await request<NewToken>('/v1/tokens', { body })));
   };
   return (
-    <form onSubmit={submit} aria-busy={isBusy}>
+    <form onSubmit={submit} onInput={clearError} aria-busy={isBusy}>
       <label>
         For
         <select

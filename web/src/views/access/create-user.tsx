@@ -12,16 +12,18 @@ import { useAttempt } from '../../actions/use-attempt.ts';
 import { request } from '../../api/client.ts';
 import { RequestError } from '../../api/error.ts';
 import { usePolling } from '../../api/use-polling.ts';
+import { useDraft } from '../../state/draft.ts';
 import { ErrorNotice } from '../../components/states.tsx';
 import { type NewToken, TokenOnce } from './create-token.tsx';
 import { FIRST_ROLE, manifestOf, RoleFields, useBindings, userCommand } from './roles.tsx';
 
 export function CreateUserForm({ onClose }: Closable) {
-  const [text, wanted] = [useSignal(''), useSignal(FIRST_ROLE)];
+  const [text, forget] = useDraft('new user', '');
+  const wanted = useSignal(FIRST_ROLE);
   const users = usePolling<{ items: UserView[] }>('/v1/users').value?.items;
   const { bindings } = useBindings();
   const [created, setCreated] = useState<NewToken | null>(null);
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, clearError, error, isBusy } = useAttempt();
   const name = text.value.trim();
   if (created)
     return (
@@ -42,11 +44,12 @@ export function CreateUserForm({ onClose }: Closable) {
     void attempt(async () => {
       const { items } = await request<ApplyResponse>('/v1/apply', { body: { resources } });
       for (const { error } of items) if (error) throw new RequestError(error);
+      forget();
       setCreated(await request<NewToken>('/v1/tokens', { body: { user: name } }));
     });
   };
   return (
-    <form onSubmit={submit} aria-busy={isBusy}>
+    <form onSubmit={submit} onInput={clearError} aria-busy={isBusy}>
       <label>
         Name
         <input

@@ -9,6 +9,7 @@ import { Table } from '../../components/table.tsx';
 import { serviceCondition } from '../../state/health.ts';
 import { applications, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
+import { QuestionButtons } from '../questions/question-buttons.tsx';
 import { Missing } from '../missing.tsx';
 import { RolloutSection, useRollout } from '../rollouts/rollout-section.tsx';
 import { SERVICE_COLUMNS } from '../services/service-list.tsx';
@@ -43,7 +44,7 @@ export function ApplicationPage({ name }: { readonly name: string }) {
     <Page
       title={name}
       badge={<Badge {...serviceCondition(application)} />}
-      actions={<ApplicationActions application={application} />}
+      actions={<><QuestionButtons kind="application" name={name} /><ApplicationActions application={application} /></>}
     >
       <ApplicationNotices application={application} />
       <Facts facts={facts} />

@@ -1,6 +1,5 @@
 /** Sets or removes a key in three steps: the value, the orchestrator's preview, and the result. */
 import './contents.css';
-import { useSignal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResponse, ApplyResult } from '../../../../src/api/schemas.ts';
 import { describeEffects } from '../../../../src/changes/cli/describe-effects.ts';
@@ -10,6 +9,7 @@ import { useAttempt } from '../../actions/use-attempt.ts';
 import { request } from '../../api/client.ts';
 import { RequestError } from '../../api/error.ts';
 import { Dialog } from '../../components/dialog.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { ErrorNotice, Notice } from '../../components/states.tsx';
 import { commandFor, type KeyEdit, type KeyTarget, keyEdit, pathOfKeys } from './keys.ts';
 
@@ -56,17 +56,18 @@ async function sendKeys(target: KeyTarget, body: KeyPatch, preview?: ChangePrevi
 }
 
 function KeySteps({ edit }: { readonly edit: KeyEdit }) {
-  const typed = useSignal<TypedKeys>({
+  const subject = [edit.key, ...edit.targets.map(({ kind, name }) => `${kind}/${name}`)].join();
+  const [typed, forget] = useDraft<TypedKeys>(`key ${subject}`, {
     at: 0,
     key: edit.key ?? '',
     value: edit.value ?? '',
     others: {},
   });
   const [review, setReview] = useState<KeyReview | null>(null);
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, clearError, error, isBusy } = useAttempt();
   const { at, key, value, others } = typed.value;
   const target = edit.targets[at];
-  if (review) return <Review review={review} onBack={() => setReview(null)} />;
+  if (review) return <Review review={review} onSaved={forget} onBack={() => setReview(null)} />;
   if (!target) return null;
   const preview = (keys: KeyPatch['keys']) =>
     attempt(async () => {
@@ -82,7 +83,7 @@ function KeySteps({ edit }: { readonly edit: KeyEdit }) {
     typed.value = { ...typed.value, ...fields };
   };
   return (
-    <form onSubmit={submit} aria-busy={isBusy}>
+    <form onSubmit={submit} onInput={clearError} aria-busy={isBusy}>
       <KeyFields edit={edit} target={target} typed={typed.value} onChange={onChange} />
       <ErrorNotice error={error} />
       <div class="dialog-foot">
@@ -164,14 +165,24 @@ function KeyFields({ edit, target, typed, onChange }: KeyFieldsProps) {
   );
 }
 
-function Review({ review, onBack }: { readonly review: KeyReview; readonly onBack: () => void }) {
+interface ReviewProps {
+  readonly review: KeyReview;
+  readonly onSaved: () => void;
+  readonly onBack: () => void;
+}
+
+function Review({ review, onSaved, onBack }: ReviewProps) {
   const { change, preview, result, target } = review;
   const { attempt, error, isBusy } = useAttempt();
   const [isSaved, setSaved] = useState(false);
   // Each step removes the element that had the focus.
   const title = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => title.current?.focus(), [isSaved]);
-  const save = () => attempt(() => sendKeys(target, change, preview).then(() => setSaved(true)));
+  const save = () => attempt(async () => {
+ await sendKeys(target, change, preview);
+ onSaved();
+ setSaved(true);
+ });
   const isChanged = result.effect !== 'unchanged';
   const heading = isChanged ? 'Preview: nothing has been saved yet' : 'There is nothing to save';
   const effects = describeEffects(preview);

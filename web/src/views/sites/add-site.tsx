@@ -3,6 +3,11 @@ import { useState } from 'preact/hooks';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
 import { isProxied } from '../../api/session.ts';
+import { isName } from '../../../../src/core/base/ids.ts';
+import { chooseJoinUrl } from '../../../../src/features/install/core/join-command.ts';
+import { usePolling } from '../../api/use-polling.ts';
+import { NameProblem, TextField } from '../../components/text-field.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { Dialog } from '../../components/dialog.tsx';
 import { Notice } from '../../components/states.tsx';
 import { sites } from '../../state/places.ts';
@@ -23,23 +28,17 @@ export function AddSiteButton() {
 }
 
 function AddSiteForm() {
-  const [text, setText] = useState('');
-  const name = text.trim() || 'NAME';
+  const [text, forget] = useDraft('new site', '');
+  const typed = text.value.trim();
+  const isValid = typed.split('/').every(isName);
+  const name = typed || 'NAME';
   const joined = sites.value.flatMap((site) => (site.state === 'never-connected' ? [] : site.name));
   const [joinedBefore] = useState(joined);
+  if (joined.includes(name)) forget();
   return (
     <>
-      <label>
-        Name of the site
-        <input
-          placeholder="for example, ulm"
-          autofocus
-          autocapitalize="none"
-          value={text}
-          onInput={({ currentTarget }) => setText(currentTarget.value)}
-        />
-      </label>
-      <JoinSteps path={name} />
+      <TextField label="Name of the site" text={text} placeholder="for example, ulm" autofocus />
+      {isValid || typed === '' ? <JoinSteps path={name} /> : <NameProblem name={typed} />}
       {joinedBefore.includes(name) ? (
         <Notice health="warning" title={`There is already a site named ${name}`}>
           Choose another name. To give <a href={href('sites', name)}>that site</a> a new machine,
@@ -62,9 +61,11 @@ export function JoinSteps({ path }: { readonly path: string }) {
   const names = path.split('/');
   const name = names.at(-1) ?? '';
   const region = names.slice(0, -1);
-  // The page knows the address only of the orchestrator that the browser has connected to.
-  const isKnown = !isProxied.value && clusterPath.value.length + region.length === 0;
-  const parent = isKnown ? location.origin : 'https://HOST:7443';
+  const isDirect = !isProxied.value && clusterPath.value.length + region.length === 0;
+  const source = isDirect || region.length > 0 ? null : '/v1/install';
+  const advertised = usePolling<{ urls: string[] }>(source).value?.urls ?? [];
+  const known = chooseJoinUrl(isDirect ? location.origin : null, advertised);
+  const parent = known ?? 'https://HOST:7443';
   return (
     <ol class="steps-to-join">
       <li>
@@ -77,7 +78,7 @@ export function JoinSteps({ path }: { readonly path: string }) {
       <li>
         If that prints an install command, run it on the site's machine. Otherwise, install Tendril
         there, save the token in a file named <code>token</code>, and run the following command.
-        {!isKnown && ' Replace HOST with the address of the orchestrator that created the token.'}
+        {!known && ' Replace HOST with the address of the orchestrator that created the token.'}
         <Command
           words={['up', '--name', name, '--parent', parent, '--token-file', 'token']}
           at={[]}

@@ -1,5 +1,7 @@
 /** The machines that have enrolled, each with a button that approves it as a site. */
-import { useState } from 'preact/hooks';
+import { isName } from '../../../../src/core/base/ids.ts';
+import { NameProblem, TextField } from '../../components/text-field.tsx';
+import { useDraft } from '../../state/draft.ts';
 import type {
   WaitingListView,
   WaitingMachine,
@@ -42,27 +44,23 @@ export function WaitingMachines() {
 }
 
 function ApproveDialog({ machine, onClose }: Closable & { readonly machine: WaitingMachine }) {
-  const [name, setName] = useState(machine.member ?? '');
-  const action = name === '' ? null : approveSite(machine.id, name);
+  const [text, forget] = useDraft(`approve ${machine.id}`, machine.member ?? '');
+  const name = text.value.trim();
+  const action = isName(name) ? approveSite(machine.id, name) : null;
   return (
     <ActionDialog
       verb="Approve"
       subject={machine.serial ?? machine.hostname}
       action={action}
+      onDone={forget}
       onClose={onClose}
     >
       <p>
         The machine at {machine.address} gets this site's services and secrets. Any machine can
         report this serial number.
       </p>
-      <label>
-        Name of the site
-        <input
-          autofocus
-          value={name}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
-        />
-      </label>
+      <TextField label="Name of the site" text={text} autofocus />
+      <NameProblem name={name} />
     </ActionDialog>
   );
 }

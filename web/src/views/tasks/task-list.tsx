@@ -16,6 +16,7 @@ import { watched } from '../../state/live.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
+import { RunButton } from './run-button.tsx';
 import { RUNS_MS, RunTable, runCondition } from './run-table.tsx';
 
 export const tasks = watched<TaskView>('task');
@@ -100,7 +101,7 @@ export function TaskPage({ name }: { readonly name: string }) {
     Age: <Age sinceMs={createdAtMs} />,
   };
   return (
-    <Page title={name}>
+    <Page title={name} actions={<RunButton task={task} />}>
       <Facts facts={facts} />
       <Section title="Runs" actions={<Command words={['task', 'get', '--task', name]} />}>
         <RunTable task={name} />

@@ -1,0 +1,56 @@
+/** Finds the sites for a command that runs at all of them (site-events.ts). */
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
+import { matches, type Selector } from '../../../core/model/selector.ts';
+import { joinSitePath } from '../../../core/model/sites/site-path.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { declaredSite } from '../../../services/sites/core/declared-sites.ts';
+import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import type { DebugCandidates } from './debug-targets.ts';
+
+export interface ExecSite {
+  /** Empty for this orchestrator's own nodes. */
+  readonly path: string;
+  readonly name: string;
+  readonly isOnline: boolean;
+}
+
+/** The sites that have one of the instances, and whose declared labels match. */
+export function findExecSites(
+  context: ViewContext,
+  { instances }: Pick<DebugCandidates, 'instances'>,
+  selector: Selector,
+): ExecSite[] {
+  const { observations, state } = context;
+  const index = context.local(SiteIndex);
+  const found = new Map<string, boolean>();
+  for (const { child, leaving, service } of instances) {
+    if (child === null || leaving !== null) continue;
+    if (state.children.get(child)?.record.kind !== 'cluster') {
+      found.set('', found.get('') || observations.hasSession(child));
+      continue;
+    }
+    const paths = findBelow(index, child, service);
+    for (const path of paths.length > 0 ? paths : [child]) {
+      const isReached = path === child || index.statusOf(path)?.contact === 'online';
+      found.set(path, isReached && observations.hasSession(child));
+    }
+  }
+  return [...found]
+    .map(([path, isOnline]) => ({ path, name: path || state.name, isOnline }))
+    .filter(({ name }) => matches(selector, declaredSite(state, name)?.labels ?? {}))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** A site whose report omits some of its services counts, so that it is not skipped silently. */
+function findBelow(index: SiteIndex, child: string, key: string): string[] {
+  const { level, name } = splitServiceKey(key);
+  return [...index.statusesOf(child)].flatMap(([below, { overview }]) => {
+    const { counts, services } = overview;
+    const path = joinSitePath(child, below);
+    const levelThere = level + path.split('/').length;
+    const mayRun =
+      counts.services > services.length ||
+      services.some((one) => one.name === name && one.level === levelThere && one.wanted > 0);
+    return counts.nodes > 0 && mayRun ? path : [];
+  });
+}
