@@ -57,6 +57,7 @@ import { applyRoutes } from './routes/apply.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { childRoutes } from './routes/children.ts';
 import { clusterApiRoutes } from './routes/cluster-api.ts';
+import { customResourceRoutes } from './routes/custom-resources.ts';
 import { instanceRoutes } from './routes/instances.ts';
 import { joiningRoutes } from './routes/joining.ts';
 import { loginRoute } from './routes/login.ts';
@@ -199,6 +200,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   prometheusRoutes(routes, context);
   if (context.oidc) loginRoute(routes, context.oidc);
   resourceRoutes(routes, context);
+  customResourceRoutes(routes, context);
   serviceRoutes(routes);
   applicationRoutes(routes);
   resolveRoute(routes);

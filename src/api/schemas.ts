@@ -14,7 +14,7 @@ import { limits } from '../core/base/limits/limits.ts';
 import { FULL_NAME_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
 import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
-import { KINDS } from '../core/kinds/registry.ts';
+import { isCustomKind, KINDS } from '../core/kinds/registry.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
 import { connectionViewSchema } from '../core/model/messages/connections.ts';
@@ -245,15 +245,16 @@ export const WATCH_KINDS: readonly string[] = [
   ...['instance', 'child', 'event'],
 ];
 export const watchQuerySchema = z.strictObject({
-  /** Some of WATCH_KINDS, separated by commas. The default is all but events. */
+  /** Custom kinds or WATCH_KINDS, separated by commas. The default is WATCH_KINDS but events. */
   kind: z.optional(
     z.pipe(
       z
         .string()
         .check(
           z.refine(
-            (text) => text.split(',').every((kind) => WATCH_KINDS.includes(kind)),
-            `expected one or more of ${WATCH_KINDS.join(', ')}, separated by commas`,
+            (text) =>
+              text.split(',').every((kind) => WATCH_KINDS.includes(kind) || isCustomKind(kind)),
+            `expected one or more of ${WATCH_KINDS.join(', ')} or custom kinds, separated by commas`,
           ),
         ),
       z.transform((text) => new Set(text.split(','))),

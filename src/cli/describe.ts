@@ -2,6 +2,7 @@
 
 import { shownIds } from '../core/base/namespaces.ts';
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
+import { isCustomKind } from '../core/kinds/registry.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { formatChildState } from '../core/model/child-state.ts';
 import { describeCondition } from '../core/model/conditions.ts';
@@ -127,12 +128,17 @@ export async function describeResource(
   const fields = head.map(
     (title, index): Field => [
       title === 'CPU' ? title : title.charAt(0) + title.slice(1).toLowerCase(),
-      // Omit the permissions here, because the spec below already lists them one per line.
-      title === 'PERMISSIONS' ? '' : (rows[0]?.[index] ?? ''),
+      // Omit what a section below shows line by line.
+      title === 'PERMISSIONS' || (title === 'STATUS' && isCustomKind(kind.kind))
+        ? ''
+        : (rows[0]?.[index] ?? ''),
     ],
   );
   return [
     formatFields(fields.filter(([, value]) => value !== '')),
+    'status' in resource && isCustomKind(kind.kind) && resource.status
+      ? section('Status', formatYaml(resource.status))
+      : '',
     section('Spec', formatYaml(writtenSpecOf(kind.kind, resource.spec))),
     eventSection(events, new Set([`${kind.singular}/${name}`]), context),
   ].join('');

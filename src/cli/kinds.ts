@@ -7,7 +7,12 @@ import { must } from '../core/base/assert.ts';
 import { toName } from '../core/base/ids.ts';
 import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
-import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
+import {
+  isCustomKind,
+  kindNamed,
+  kindWithSingular,
+  KINDS as RESOURCE_KINDS,
+} from '../core/kinds/registry.ts';
 import { CLI_FEATURES } from '../features/cli.ts';
 import type { ListingEntry, ResourceHooks } from './feature.ts';
 import { translateKind } from './foreign-commands.ts';
@@ -22,7 +27,7 @@ export const KINDS: readonly string[] = [
   ...LISTINGS.map(({ kind }) => kind),
   ...['volume', 'token', 'event'],
 ];
-/** One of KINDS. */
+/** One of KINDS, or the name of a custom kind. */
 export type KindName = string;
 
 const SHORT: Readonly<Record<KindName, readonly string[]>> = {
@@ -39,15 +44,12 @@ const SHORT: Readonly<Record<KindName, readonly string[]>> = {
 
 /** Returns the plural of a kind as used in commands and paths, such as `topologies`. */
 export function pluralOf(kind: KindName): string {
-  return RESOURCE_KINDS.find(({ singular }) => singular === kind)?.plural ?? `${kind}s`;
+  return kindWithSingular(kind)?.plural ?? `${kind}s`;
 }
 
 /** Looks up a resource kind by the singular name that commands use. */
 export function resourceKind(singular: string): ResourceKind {
-  return must(
-    RESOURCE_KINDS.find((kind) => kind.singular === singular),
-    `a kind ${singular}`,
-  );
+  return must(kindWithSingular(singular), `a kind ${singular}`);
 }
 
 export function findListing(kind: KindName): ListingEntry | undefined {
@@ -100,7 +102,13 @@ export function parseKind(text: string, kinds: readonly KindName[] = KINDS): Kin
   throw new InvalidArgumentError(`Unknown kind "${text}". ${help}${help.endsWith('?') ? '' : '.'}`);
 }
 
+/** Wherever `kind` is among the kinds, so are the custom ones, in the spelling of manifests. */
 export function findKind(text: string, kinds: readonly KindName[]): KindName | undefined {
+  const isCustom = kinds.includes('kind') && isCustomKind(text) && !findBuiltInKind(text, KINDS);
+  return isCustom ? text : findBuiltInKind(text, kinds);
+}
+
+export function findBuiltInKind(text: string, kinds: readonly KindName[]): KindName | undefined {
   const wanted = text.toLowerCase();
   return kinds.find(
     (kind) => kind === wanted || pluralOf(kind) === wanted || (SHORT[kind] ?? []).includes(wanted),

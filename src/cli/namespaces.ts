@@ -11,7 +11,7 @@ import {
   shortId,
   shortName,
 } from '../core/base/namespaces.ts';
-import { KINDS } from '../core/kinds/registry.ts';
+import { isCustomKind, KINDS } from '../core/kinds/registry.ts';
 import type { ApiTransport } from './api/transport.ts';
 import { expandMember, type KindName, LISTINGS, nameOf } from './kinds.ts';
 
@@ -67,7 +67,7 @@ const NAMES: Readonly<Record<KindName, NamespacedNames>> = {
 
 /** Returns the name conversions for a kind, or undefined if its names have no namespace. */
 export function namesOfKind(kind: KindName): NamespacedNames | undefined {
-  return NAMES[kind];
+  return isCustomKind(kind) ? OF_RESOURCES : NAMES[kind];
 }
 
 /**
@@ -81,7 +81,7 @@ export function fullNameIn(
 ): string {
   const bare = nameOf(kind, written);
   const name = kind === 'service' ? nameOf(kind, expandMember(bare)) : bare;
-  return NAMES[kind]?.full(name, transport.namespace) ?? name;
+  return namesOfKind(kind)?.full(name, transport.namespace) ?? name;
 }
 
 /** The nearest level from which an owner such as `db` has volumes, or 0 if it has none. */

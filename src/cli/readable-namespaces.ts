@@ -2,7 +2,7 @@
  * Lists and counts omit what a user may not read. These functions distinguish that from an empty
  * result.
  */
-import type { Permission } from '../core/access/permissions.ts';
+import { findBroaderPermission, type Permission } from '../core/access/permissions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { UserClient } from './api/user-client.ts';
@@ -19,7 +19,9 @@ export async function readableNamespaces(
 ): Promise<readonly string[] | null> {
   try {
     const grants = (await new UserClient(transport).whoami()).grants.filter(
-      ({ permissions }) => permission === undefined || permissions.includes(permission),
+      ({ permissions }) =>
+        permission === undefined ||
+        permissions.some((one) => one === permission || one === findBroaderPermission(permission)),
     );
     if (grants.some(({ namespaces }) => namespaces === null)) return null;
     return [...new Set(grants.flatMap(({ namespaces }) => namespaces ?? []))];

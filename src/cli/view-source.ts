@@ -1,10 +1,8 @@
 /** For each kind: how to load its views, and how to show them as a row, a document and a name. */
 
 import { scopeOfEvent, scopeOfVolume } from '../core/access/scopes.ts';
-import { must } from '../core/base/assert.ts';
 import { namespaceOfId } from '../core/base/namespaces.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
-import { KINDS } from '../core/kinds/registry.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Labels } from '../core/model/labels.ts';
 import { labelsOfNode } from '../core/model/selector.ts';
@@ -19,7 +17,7 @@ import type {
   VolumeView,
 } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { findListing, type KindName } from './kinds.ts';
+import { findListing, type KindName, resourceKind } from './kinds.ts';
 import { namesOfKind, shownVolume } from './namespaces.ts';
 import {
   type CellContext,
@@ -199,7 +197,6 @@ function volumeSource(): ViewSource {
 }
 
 const SOURCES: Readonly<Record<KindName, ViewSource>> = {
-  ...Object.fromEntries(KINDS.map((kind) => [kind.singular, resourceSource(kind)])),
   instance: sourceOf<InstanceView>({
     columns: instanceColumns,
     name: (view) => view.id,
@@ -269,7 +266,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
 
 export async function loadViewSource(kind: KindName): Promise<ViewSource> {
   const entry = findListing(kind);
-  if (!entry) return must(SOURCES[kind], `the source of ${kind}`);
+  if (!entry) return SOURCES[kind] ?? resourceSource(resourceKind(kind));
   const { listing } = await entry.load();
   const columns = listing.columns.map(toColumn);
   return sourceOf({ ...listing, columns, watchKind: null, ofChange: () => null });

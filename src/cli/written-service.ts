@@ -12,7 +12,6 @@ import {
 import { wordForUsers } from '../core/base/site-word.ts';
 import { writtenBytes, writtenCores, writtenDuration } from '../core/base/written-units.ts';
 import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
-import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import type { RolloutPolicy } from '../core/model/rollouts/policy.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
@@ -41,7 +40,7 @@ export function writtenResource(
 }
 
 function writtenName(kind: string, name: string): { name: string; namespace?: string } {
-  if (!(kind in REFERENCE_FIELDS) || !FULL_NAME_PATTERN.test(name)) return { name };
+  if (!kindNamed(kind)?.isNamespaced || !FULL_NAME_PATTERN.test(name)) return { name };
   const namespace = namespaceOf(name);
   return namespace === DEFAULT_NAMESPACE ? { name } : { name: shortName(name), namespace };
 }

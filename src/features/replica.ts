@@ -14,6 +14,7 @@ import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
 import { certificatesOnReplica } from './certificates/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
+import { customKindsOnReplica } from './custom-kinds/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { gitOnReplica } from './git/node/replica.ts';
 import { imagesOnReplica } from './images/node/replica.ts';
@@ -33,6 +34,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   certificatesOnReplica,
   copiesOnReplica,
   composeOnReplica,
+  customKindsOnReplica,
   debugOnReplica,
   enrolmentOnReplica,
   gitOnReplica,

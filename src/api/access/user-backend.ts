@@ -17,6 +17,7 @@ import { ownerKeyOf } from '../../core/access/access-index.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
   isAllowed,
+  isAllowedSomewhere,
   limitedRightsOf,
   type Principal,
   type Scope,
@@ -26,6 +27,9 @@ import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/s
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
+import { definitionKind } from '../../core/kinds/custom/kind.ts';
+import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
+import type { DefinitionView } from '../../core/kinds/custom/schema.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { completePrograms } from '../../core/kinds/service/complete-programs.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
@@ -189,6 +193,22 @@ export class UserBackend implements Omit<Backend, Internal> {
       kind.singular,
       visibleResource(this.principal, kind, view),
     );
+  }
+
+  /** The custom kinds that the user may read, or for which the user has a permission. */
+  customKinds(): DefinitionView[] {
+    // The cast is safe, because these are the views of this kind.
+    return (this.#backend.resources(definitionKind) as DefinitionView[]).filter(({ name }) =>
+      [definitionKind.permissions.read, ...Object.values(permissionsOfKind(name))].some((one) =>
+        isAllowedSomewhere(this.principal, one),
+      ),
+    );
+  }
+
+  /** Throws unless the user has the permission somewhere, and then unless the kind exists. */
+  requireCustomKind(kind: string, permission: Permission): void {
+    if (!isAllowedSomewhere(this.principal, permission)) this.require(permission);
+    if (!this.#backend.resource(definitionKind, kind)) throw new CodedError('unknown_kind', kind);
   }
 
   /** Lets features complete a manifest. Call it before the manifest becomes a request. */

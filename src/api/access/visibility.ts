@@ -16,7 +16,7 @@ import {
 } from '../../core/access/scopes.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
-import { KINDS } from '../../core/kinds/registry.ts';
+import { kindWithSingular } from '../../core/kinds/registry.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
 import type { RevocationFacts } from '../../core/model/views/revocation.ts';
@@ -28,8 +28,6 @@ import type {
   ViewChange,
 } from '../../core/model/views/views.ts';
 import { scopeOfResource } from './needs.ts';
-
-const KIND_BY_SINGULAR = new Map(KINDS.map((kind) => [kind.singular, kind]));
 
 /** Returns the change as the user may see it, or null if it is hidden from the user. */
 export function visibleChange(principal: Principal, change: ViewChange): ViewChange | null {
@@ -44,7 +42,7 @@ export function visibleChange(principal: Principal, change: ViewChange): ViewCha
       if (!seesChild(principal, change.name)) return null;
       return { ...change, view: change.view && visibleChild(principal, change.view) };
     case 'resource': {
-      const kind = KIND_BY_SINGULAR.get(change.resource);
+      const kind = kindWithSingular(change.resource);
       if (!kind || !seesResource(principal, kind, change.name)) return null;
       return { ...change, view: change.view && visibleResource(principal, kind, change.view) };
     }
@@ -99,7 +97,7 @@ export function seesEvent(principal: Principal, event: Pick<EventView, 'subject'
   const [word = ''] = event.subject.split('/', 1);
   // An operation's events need the permission for topologies, because they reveal a topology's
   // contents even though their subject does not name it.
-  const kind = KIND_BY_SINGULAR.get(word === 'operation' ? 'topology' : word);
+  const kind = kindWithSingular(word === 'operation' ? 'topology' : word);
   const permission = kind?.permissions.read ?? (scope ? 'services.read' : 'audit.read');
   return isAllowed(principal, permission, scope);
 }
@@ -123,7 +121,7 @@ export function visibleResource(
 function seesUser(principal: Principal, user: string): boolean {
   const [singular = '', name] = user.split('/');
   if (name === undefined) return seesService(principal, user);
-  const kind = KIND_BY_SINGULAR.get(singular);
+  const kind = kindWithSingular(singular);
   return kind !== undefined && seesResource(principal, kind, name);
 }
 

@@ -4,8 +4,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { kindOf, ResourceFile } from '../../changes/api/resource-file.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
+import { DEFINITION_KIND } from '../../core/kinds/custom/names.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
-import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
+import { isCustomKind, kindNamed, kindsWith } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
@@ -49,7 +50,7 @@ function applyRoute(api: Api): void {
     },
     async (request) => {
       const { backend, query } = request;
-      const written = readResources(request.body.resources);
+      const written = readResources(backend, request.body.resources);
       const resources = await admit(backend, written);
       await nextTurn(); // completing and applying a project for many sites each take a while
       const file = new ResourceFile(backend, inOrder(resources), written);
@@ -70,7 +71,7 @@ function applyRoute(api: Api): void {
 
 /** Parses and completes the manifests. Throws unless the user may apply all of them. */
 export function admitResources(backend: UserBackend, inputs: readonly unknown[]) {
-  return admit(backend, readResources(inputs));
+  return admit(backend, readResources(backend, inputs));
 }
 
 async function admit(backend: UserBackend, written: readonly Resource[]): Promise<Resource[]> {
@@ -87,7 +88,7 @@ async function admit(backend: UserBackend, written: readonly Resource[]): Promis
  * first.
  */
 export function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])[] {
-  return KINDS.flatMap((kind) => {
+  return kindsWith(resources.map(({ kind }) => kind)).flatMap((kind) => {
     const ofKind = resources.filter((resource) => resource.kind === kind.kind);
     if (kind.applyAllRequest && ofKind.length > 0) return [ofKind];
     const inOrder = kind === serviceKind ? inApplyOrder(ofKind as Resource<ServiceSpec>[]) : ofKind;
@@ -96,20 +97,28 @@ export function inOrder(resources: readonly Resource[]): readonly (readonly Reso
 }
 
 const headerSchema = z.object({ kind: z.string() });
+const definitionHeaderSchema = z.object({
+  kind: z.literal(DEFINITION_KIND),
+  metadata: z.object({ name: z.string() }),
+});
 
 /**
  * Parses and validates the resources. Throws `invalid_manifest` or `unknown_kind` with the errors
  * of all of them.
  */
-function readResources(inputs: readonly unknown[]): Resource[] {
+function readResources(backend: UserBackend, inputs: readonly unknown[]): Resource[] {
   const resources: Resource[] = [];
   const details: ErrorDetail[] = [];
   let onlyUnknownKinds = true;
   const indexOfName = new Map<string, number>();
+  const customKinds = new Set([
+    ...backend.customKinds().map(({ name }) => name),
+    ...inputs.map((input) => z.safeParse(definitionHeaderSchema, input).data?.metadata.name),
+  ]);
   for (const [index, input] of inputs.entries()) {
     const header = z.safeParse(headerSchema, input);
     const kind = header.success ? kindNamed(header.data.kind) : serviceKind;
-    if (!kind) {
+    if (!kind || (isCustomKind(kind.kind) && !customKinds.has(kind.kind))) {
       details.push({
         field: `resources[${index}].kind`,
         message: `unknown kind ${header.data?.kind.slice(0, 64)}`,

@@ -1,8 +1,10 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { readIntent } from '../../changes/core/intent.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
+import { definitionKind } from '../../core/kinds/custom/kind.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
@@ -18,7 +20,7 @@ import { invalid } from '../errors.ts';
 import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
 import { nameParamsSchema, outcomeSchema, page, readParamsSchema } from '../schemas.ts';
 
-const listQuerySchema = z.strictObject({
+export const listQuerySchema = z.strictObject({
   namespace: z.optional(namespaceNameSchema),
   /** Leaves out the nodes, services and tasks of sites. Other kinds ignore it. */
   brief: z.optional(z.literal('true')),
@@ -53,19 +55,7 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       },
       config: { permission: kind.permissions.read },
     },
-    ({ backend, query }, reply) => {
-      // An empty list would suggest that there are none of a kind that no namespace owns.
-      if (scopeOfResource(kind, DEFAULT_NAMESPACE) === undefined)
-        backend.require(kind.permissions.read);
-      const isWanted = (name: string) =>
-        query.namespace === undefined || scopeOfResource(kind, name)?.namespace === query.namespace;
-      const chosen = pageOf(narrow(backend.listings.resources(kind), isWanted), query);
-      const viewOf = (name: string) => {
-        const view = chosen.viewOf(name);
-        return view && query.brief && kind.briefView ? kind.briefView(view) : view;
-      };
-      return sendList(context, reply, viewsOf({ ...chosen, viewOf }), { next: chosen.next });
-    },
+    (request, reply) => listResources(kind, request, reply, context),
   );
 
   api.get(
@@ -80,12 +70,7 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       },
       config: { permission: kind.permissions.read, errors: ['not_found'] },
     },
-    ({ backend, params: { name } }) => {
-      const key = backend.serviceNames.ofKind(kind)?.keyOf(name) ?? name;
-      const view = backend.resource(kind, key);
-      if (view === null) throw new CodedError('not_found', `${singular} ${name}`);
-      return view;
-    },
+    (request) => getResource(kind, request),
   );
 }
 
@@ -108,29 +93,17 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       },
       config: {
         permission: kind.permissions.write,
-        errors: ['impossible', 'limit_reached', 'conflict', 'other_application', 'needs_consent'],
+        errors: [
+          'impossible',
+          'limit_reached',
+          'conflict',
+          'other_application',
+          'needs_consent',
+          ...(kind === definitionKind ? (['schema_conflict'] as const) : []),
+        ],
       },
     },
-    async (request) => {
-      const resolved = resolveNames(request.body as Resource, namespaceOf(request.params.name));
-      if (!resolved.ok) {
-        const details = resolved.error.map(({ field, message }) => ({ field, message }));
-        throw new CodedError('invalid_manifest', '', details);
-      }
-      const { metadata } = resolved.value;
-      if (metadata.name !== request.params.name)
-        throw invalid(
-          'metadata.name',
-          `is ${metadata.name}, but the path says ${request.params.name}`,
-        );
-      const { spec } = await request.backend.expand(resolved.value);
-      const declaration = request.backend.seal(kind, { ...metadata, spec });
-      const change = { ...readIntent([resolved.value]), parts: [kind.applyRequest(declaration)] };
-      return showOutcome(
-        request,
-        await request.backend.submitChange(change, idempotencyKey(request)),
-      );
-    },
+    (request) => putResource(kind, request),
   );
 
   if (kind === userKind) return; // see tokens.ts
@@ -155,4 +128,47 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       return submit(request, kind.deleteRequest(key));
     },
   );
+}
+
+type NamedRequest = FastifyRequest & { readonly params: { readonly name: string } };
+
+export function listResources(
+  kind: ResourceKind,
+  { backend, query }: FastifyRequest & { readonly query: z.output<typeof listQuerySchema> },
+  reply: FastifyReply,
+  context: RouteContext,
+) {
+  // An empty list would suggest that there are none of a kind that no namespace owns.
+  if (scopeOfResource(kind, DEFAULT_NAMESPACE) === undefined)
+    backend.require(kind.permissions.read);
+  const isWanted = (name: string) =>
+    query.namespace === undefined || scopeOfResource(kind, name)?.namespace === query.namespace;
+  const chosen = pageOf(narrow(backend.listings.resources(kind), isWanted), query);
+  const viewOf = (name: string) => {
+    const view = chosen.viewOf(name);
+    return view && query.brief && kind.briefView ? kind.briefView(view) : view;
+  };
+  return sendList(context, reply, viewsOf({ ...chosen, viewOf }), { next: chosen.next });
+}
+
+export function getResource(kind: ResourceKind, { backend, params: { name } }: NamedRequest) {
+  const key = backend.serviceNames.ofKind(kind)?.keyOf(name) ?? name;
+  const view = backend.resource(kind, key);
+  if (view === null) throw new CodedError('not_found', `${kind.singular} ${name}`);
+  return view;
+}
+
+export async function putResource(kind: ResourceKind, request: NamedRequest) {
+  const resolved = resolveNames(request.body as Resource, namespaceOf(request.params.name));
+  if (!resolved.ok) {
+    const details = resolved.error.map(({ field, message }) => ({ field, message }));
+    throw new CodedError('invalid_manifest', '', details);
+  }
+  const { metadata } = resolved.value;
+  if (metadata.name !== request.params.name)
+    throw invalid('metadata.name', `is ${metadata.name}, but the path says ${request.params.name}`);
+  const { spec } = await request.backend.expand(resolved.value);
+  const declaration = request.backend.seal(kind, { ...metadata, spec });
+  const change = { ...readIntent([resolved.value]), parts: [kind.applyRequest(declaration)] };
+  return showOutcome(request, await request.backend.submitChange(change, idempotencyKey(request)));
 }

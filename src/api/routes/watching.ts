@@ -1,6 +1,7 @@
 /** Events, and changes to everything else, as lists and streams. */
 
-import { KINDS } from '../../core/kinds/registry.ts';
+import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
+import { isCustomKind, kindsWith } from '../../core/kinds/registry.ts';
 import type { EventView, ViewChange } from '../../core/model/views/views.ts';
 import { viewsOf } from '../access/listings.ts';
 import type { UserBackend } from '../access/user-backend.ts';
@@ -53,7 +54,8 @@ export function watchRoutes(api: Api, context: RouteContext): void {
         summary: 'Sends the current state, then its changes, as server-sent events',
         description:
           'First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. ' +
-          'A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event.',
+          'A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event. ' +
+          'Resources of a custom kind are sent only if `kind` names it, as in `kind=PriceTag`.',
         tags,
         querystring: watchQuerySchema,
         produces: ['text/event-stream'],
@@ -63,6 +65,8 @@ export function watchRoutes(api: Api, context: RouteContext): void {
     (request, reply) => {
       const { backend } = request;
       const kinds = request.query.kind ?? new Set(WATCH_KINDS.filter((kind) => kind !== 'event'));
+      for (const kind of kinds)
+        if (isCustomKind(kind)) backend.requireCustomKind(kind, permissionsOfKind(kind).read);
       const signal = streams.enter(reply);
       const stream = new EventStream(reply, signal, currentState(backend, kinds), context);
       follow(backend, signal, (change) => {
@@ -89,10 +93,12 @@ function follow(
  */
 function currentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
   const { listings } = backend;
-  const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({
-    kind: kind.singular,
-    views: viewsOf(listings.resources(kind)),
-  }));
+  const resources = kindsWith(kinds)
+    .filter(({ singular }) => kinds.has(singular))
+    .map((kind) => ({
+      kind: kind.singular,
+      views: viewsOf(listings.resources(kind)),
+    }));
   const instances = kinds.has('instance') ? viewsOf(listings.instances()) : [];
   const children = kinds.has('child') ? viewsOf(listings.children()) : [];
   const events = kinds.has('event') ? backend.events(0) : [];

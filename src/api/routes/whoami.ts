@@ -1,5 +1,5 @@
 /** Tells users who they are, and what they may do. */
-import { PERMISSIONS } from '../../core/access/permissions.ts';
+import { knownPermissions } from '../../core/access/permissions.ts';
 import { type Grant, isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
 import { type Whoami, whoamiSchema } from '../../core/model/views/whoami.ts';
 import type { Api } from '../context.ts';
@@ -24,9 +24,7 @@ export function whoamiRoute(api: Api): void {
         groups: principal.identity?.groups?.slice(),
         token: principal.token,
         roles: rolesOf(principal),
-        permissions: PERMISSIONS.filter((permission) =>
-          grants.some(({ permissions }) => permissions.includes(permission)),
-        ),
+        permissions: knownPermissions(grants.flatMap(({ permissions }) => permissions)),
         grants,
       };
     },

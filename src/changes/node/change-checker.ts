@@ -117,7 +117,8 @@ export class ChangeChecker {
         partsOf(part).flatMap((one) => (one.type === 'applyService' ? one.name : [])),
       );
       const refusal = checker.precheck(part);
-      const prepared = refusal && !refusal.ok ? refusal : await checker.prepare(part, isDryRun);
+      const prepared =
+        refusal && !refusal.ok ? refusal : await checker.prepare(part, isDryRun, requests);
       if (!prepared.ok) return { request: part, services, result: prepared };
       const request = prepared.value;
       if (!isCopied) return { request, services, result: NOT_TRIED };

@@ -110,15 +110,18 @@ export class ApiClient {
 
   async resources(kind: ResourceKind, isBrief = false): Promise<readonly ResourceView[]> {
     const query = isBrief && kind.briefView ? '?brief=true' : '';
-    return this.#list(page(kind.viewSchema), `/v1/${kind.plural}${query}`);
+    return this.#list(page(kind.viewSchema), `/v1/${kind.path ?? kind.plural}${query}`);
   }
 
   resource(kind: ResourceKind, name: string): Promise<ResourceView> {
-    return this.#get(kind.viewSchema, `/v1/${kind.plural}/${encodeURIComponent(name)}`);
+    return this.#get(
+      kind.viewSchema,
+      `/v1/${kind.path ?? kind.plural}/${encodeURIComponent(name)}`,
+    );
   }
 
   deleteResource(kind: ResourceKind, name: string): Promise<ApplyOutcome> {
-    const path = `/v1/${kind.plural}/${encodeURIComponent(name)}`;
+    const path = `/v1/${kind.path ?? kind.plural}/${encodeURIComponent(name)}`;
     return this.#write(outcomeSchema, 'DELETE', path);
   }
 

@@ -1,7 +1,7 @@
 /** Reads the messages of a watch. */
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
-import { KINDS } from '../../core/kinds/registry.ts';
+import { kindWithSingular } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   childViewSchema,
@@ -14,22 +14,23 @@ import { accept } from './accept.ts';
 /** A change; or `synced`, when the client has received everything that existed at the start. */
 export type WatchMessage = ViewChange | { readonly kind: 'synced' };
 
-/** The schema of each kind that can be watched. */
+/** The schemas of what can be watched apart from resources. */
 const VIEW_SCHEMAS: Readonly<Record<string, z.core.$ZodType>> = {
-  ...Object.fromEntries(KINDS.map(({ singular, viewSchema }) => [singular, viewSchema])),
   instance: instanceViewSchema,
   child: childViewSchema,
   event: eventViewSchema,
 };
+const findViewSchema = (kind: string) =>
+  Object.hasOwn(VIEW_SCHEMAS, kind) ? VIEW_SCHEMAS[kind] : kindWithSingular(kind)?.viewSchema;
 const changeSchema = z.object({
-  kind: z.enum(Object.keys(VIEW_SCHEMAS)),
+  kind: z.string().check(z.refine(findViewSchema)),
   name: z.string(),
   view: z.optional(z.nullable(z.unknown())),
 });
 
 export function readChange(data: string): WatchMessage {
   const { kind, name, view } = accept(changeSchema, parseJson(data));
-  const schema = must(VIEW_SCHEMAS[kind], `a schema of ${kind}`);
+  const schema = must(findViewSchema(kind), `a schema of ${kind}`);
   const known = view === null || view === undefined ? null : accept(schema, view);
   const isOwnKind = ['service', 'instance', 'child', 'event'].includes(kind);
   // The cast is safe, because `view` was validated with the schema of this kind.

@@ -8,6 +8,7 @@ import { accept } from '../api/accept.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { findKind, KINDS } from '../kinds.ts';
+import { withCustomKinds } from '../names/custom-kinds.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
 import { formatAuditRecords, formatAuditVerdict } from '../output/audit-records.ts';
 import { formatJson } from '../output/json.ts';
@@ -53,7 +54,8 @@ export function register(program: Command, shell: Shell): void {
     'tendril audit list service/web',
     'tendril audit list --user alice --since 24h',
   ).action(async (subject: string | undefined, flags: AuditFlags, command: Command) => {
-    const answer = await get(command, `/v1/audit?${queryOf(subject, command.optsWithGlobals())}`);
+    const [named] = subject === undefined ? [] : await withCustomKinds(shell, command, [subject]);
+    const answer = await get(command, `/v1/audit?${queryOf(named, command.optsWithGlobals())}`);
     const { items } = accept(list(auditRecordSchema), answer);
     if (flags.output === 'json') writeJson({ items });
     else if (items.length === 0) shell.stderr.write(NO_RECORDS);

@@ -1,7 +1,7 @@
 /** `tendril delete KIND NAME... | -f FILE` */
 
 import type { Command } from 'commander';
-import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
+import { kindsWith, KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
@@ -145,7 +145,7 @@ async function referencesOf(
   const { manifestsOf } = await import('../manifest/command-manifests.ts');
   const manifests = await manifestsOf(shell, called, files);
   // Delete in reverse order, so that a resource is deleted after those that use it.
-  const kinds = RESOURCE_KINDS.toReversed();
+  const kinds = kindsWith(manifests.map(({ resource }) => resource.kind)).toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>
     manifests.flatMap(({ resource: { kind, metadata } }) =>
       kind === written ? { kind: singular, name: metadata.name } : [],

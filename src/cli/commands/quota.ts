@@ -1,4 +1,5 @@
 /** `tendril quota [NAMESPACE] [RESOURCE=AMOUNT...]` */
+
 import type { Command } from 'commander';
 import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
 import {
@@ -6,6 +7,7 @@ import {
   type NamespaceView,
   namespaceSchema,
 } from '../../core/kinds/namespace/schema.ts';
+import { isCustomKind } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { formatQuotaAmount, QUOTA_RESOURCES } from '../../core/model/quota.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
@@ -24,7 +26,7 @@ export function register(program: Command, shell: Shell): void {
     .command('quota')
     .description(
       "Shows a namespace's quota usage, or changes its quota and rate limit. " +
-        `A quota never stops running instances.\n\nNames: ${NAMES.join(', ')}. rate is in requests per second.`,
+        `A quota never stops running instances.\n\nNames: ${NAMES.join(', ')}. rate is in requests per second. The name of a custom kind limits the number of its resources.`,
     )
     .argument('[namespace]', 'name of the namespace (default: from -n or the context)')
     .argument('[changes...]', 'NAME=AMOUNT, or NAME=none for no limit');
@@ -67,21 +69,26 @@ export function register(program: Command, shell: Shell): void {
 
 function parseChange(word: string): readonly [string, unknown] {
   const [name = '', amount = ''] = word.split('=');
-  if (!NAMES.includes(name) || amount === '')
+  if (!(NAMES.includes(name) || isCustomKind(name)) || amount === '')
     throw new CodedError(
       'invalid_request',
-      `${JSON.stringify(word)} is not NAME=AMOUNT, where NAME is one of ${NAMES.join(', ')}`,
+      `${JSON.stringify(word)} is not NAME=AMOUNT, where NAME is one of ${NAMES.join(', ')} or a custom kind`,
     );
   if (amount === 'none') return [name, undefined];
   return [name, Number.isNaN(Number(amount)) ? amount : Number(amount)];
 }
 
 function withAmounts(spec: NamespaceSpec, amounts: ReadonlyMap<string, unknown>): object {
+  const { kinds: present, ...builtIn } = spec.quota ?? {};
+  const ofKinds = [...new Map([...Object.entries(present ?? {}), ...amounts])].filter(
+    ([name, amount]) => isCustomKind(name) && amount !== undefined,
+  );
   const { rate, burst, ...quota } = {
-    ...spec.quota,
+    ...builtIn,
+    kinds: ofKinds.length > 0 ? Object.fromEntries(ofKinds) : undefined,
     rate: spec.rateLimit?.requestsPerSecond,
     burst: spec.rateLimit?.burst,
-    ...Object.fromEntries(amounts),
+    ...Object.fromEntries([...amounts].filter(([name]) => !isCustomKind(name))),
   };
   const hasQuota = Object.values(quota).some((amount) => amount !== undefined);
   const hasRateLimit = rate !== undefined || amounts.get('burst') !== undefined;
@@ -92,12 +99,17 @@ function withAmounts(spec: NamespaceSpec, amounts: ReadonlyMap<string, unknown>)
   };
 }
 
-function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView, shell: Shell): string {
-  const rows = QUOTA_RESOURCES.map((resource) => {
+function formatUse(
+  { spec: { quota, rateLimit }, kindUse, use }: NamespaceView,
+  shell: Shell,
+): string {
+  const rows: string[][] = QUOTA_RESOURCES.map((resource) => {
     const most = quota?.[resource];
     const limit = most === undefined ? 'none' : formatQuotaAmount(resource, most);
     return [resource, formatQuotaAmount(resource, use[resource]), limit];
   });
+  for (const [kind, most] of Object.entries(quota?.kinds ?? {}))
+    rows.push([kind, String(kindUse?.[kind] ?? 0), String(most)]);
   if (rateLimit) rows.push(['rate', '', `${rateLimit.requestsPerSecond} per second`]);
   if (rateLimit?.burst) rows.push(['burst', '', String(rateLimit.burst)]);
   return formatTable({ head: ['RESOURCE', 'USED', 'LIMIT'], rows }, lineWidthOf(shell));

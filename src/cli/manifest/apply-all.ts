@@ -4,7 +4,7 @@ import type { ChangePreview } from '../../changes/core/schema.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { shortName } from '../../core/base/namespaces.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
-import { KINDS } from '../../core/kinds/registry.ts';
+import { kindsWith } from '../../core/kinds/registry.ts';
 import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { scopeName } from '../../services/applications/core/scoped-names.ts';
 import type { Manifest } from './parse-manifests.ts';
@@ -45,7 +45,7 @@ export async function applyAll(
 function splitIntoRequests(resources: readonly Resource[]): Resource[][] {
   const batches: Resource[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
-  for (const resource of KINDS.flatMap(({ kind }) =>
+  for (const resource of kindsWith(resources.map(({ kind }) => kind)).flatMap(({ kind }) =>
     resources.filter((one) => one.kind === kind),
   )) {
     const size = new TextEncoder().encode(JSON.stringify(resource)).length + 1;

@@ -1,9 +1,11 @@
 /** The manifests of `apply`, `diff` and `delete`, in the namespace of the command. */
+
 import type { Command } from 'commander';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { chooseNamespace } from '../connect.ts';
+import { listCustomKinds } from '../names/custom-kinds.ts';
 import type { Shell } from '../shell.ts';
 import type { Manifest } from './parse-manifests.ts';
 import { readManifests } from './read-manifests.ts';
@@ -19,7 +21,10 @@ export async function manifestsOf(
 ): Promise<Manifest[]> {
   const namespace = await chooseNamespace(shell, command);
   const { token } = command.optsWithGlobals<{ readonly token?: string }>();
-  const manifests = await readManifests(shell, paths, { ...command.opts(), namespace, token });
+  const listKinds = async (unknown: readonly string[]) =>
+    (await listCustomKinds(shell, command, unknown)).map(({ name }) => name);
+  const options = { ...command.opts(), listKinds, namespace, token };
+  const manifests = await readManifests(shell, paths, options);
   if (command.optsWithGlobals().namespace === undefined) return manifests;
   const problems = manifests.flatMap(({ file, line, resource: { kind, metadata } }) => {
     const own = namespaceOf(metadata.name);

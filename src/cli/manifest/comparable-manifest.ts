@@ -21,7 +21,10 @@ function sortedWithin(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortedWithin);
   const entries = Object.entries(value).map(([name, inner]) => [
     name,
-    NAMED_BY_USER.includes(name) ? sorted(inner) : sortedWithin(inner),
+    // In the spec of a custom kind, these names can have any value.
+    NAMED_BY_USER.includes(name) && inner?.constructor === Object
+      ? sorted(inner)
+      : sortedWithin(inner),
   ]);
   return Object.fromEntries(entries);
 }

@@ -2,12 +2,14 @@
  * Parses and checks manifests, for the command line and the dashboard. Each error has a file, a
  * line, a column and a field.
  */
+
 import { limits } from '../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { convertForeign } from '../../core/kinds/convert-foreign.ts';
+import { DEFINITION_KIND } from '../../core/kinds/custom/names.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
-import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
+import { isCustomKind, KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import { fullNameOf } from '../../core/model/names.ts';
@@ -39,7 +41,15 @@ export interface Manifest {
   readonly survey?: readonly Resource[] | undefined;
 }
 
-const NAMES = KINDS.map(({ kind }) => kind);
+export interface ParseOptions extends ProjectFlags {
+  /** Lists the orchestrator's custom kinds. Called only if the files use `unknown` ones. */
+  readonly listKinds?: (unknown: readonly string[]) => Promise<readonly string[]>;
+}
+
+/** A file, with the kinds that its documents may have. */
+interface Source extends ManifestSource {
+  readonly kinds: readonly string[];
+}
 
 /**
  * Parses and validates the manifests. Throws `invalid_manifest` with the errors of all files, or
@@ -51,7 +61,7 @@ export async function parseManifests(
   sources: readonly ManifestSource[],
   onNote: (note: ErrorDetail) => void,
   namespace = DEFAULT_NAMESPACE,
-  flags: ProjectFlags = {},
+  flags: ParseOptions = {},
 ): Promise<Manifest[]> {
   const manifests: Manifest[] = [];
   const seen = new Map<string, Manifest>();
@@ -93,12 +103,16 @@ type ReadResources = Result<readonly PlacedResource[], readonly ErrorDetail[]>;
 async function readSources(
   sources: readonly ManifestSource[],
   onNote: (note: ErrorDetail) => void,
-  flags: ProjectFlags,
+  flags: ParseOptions,
 ): Promise<ReadResources[]> {
   const outcomes: ReadResources[] = [];
   const projects = new Map<string | undefined, ManifestSource[]>();
-  for (const source of sources) {
-    const documents = parseSource(source);
+  const parsed = sources.map((source) => ({ source, documents: parseSource(source) }));
+  const kinds = await findKinds(
+    parsed.flatMap(({ documents }) => (documents.ok ? documents.value : [])),
+    flags,
+  );
+  for (const { documents, source } of parsed) {
     const first = documents.ok ? documents.value[0]?.value : undefined;
     if (source.listing || PROJECT_FORMAT.matches(source.text, first))
       projects.set(source.projectKey, [...(projects.get(source.projectKey) ?? []), source]);
@@ -106,7 +120,8 @@ async function readSources(
     else if (documents.value.length === 0)
       outcomes.push(refused([{ file: source.name, field: '', message: 'is empty' }]));
     else
-      for (const document of documents.value) outcomes.push(await readResources(source, document));
+      for (const document of documents.value)
+        outcomes.push(await readResources({ ...source, kinds }, document));
   }
   const { label, perSite, profile, projectName } = flags;
   if (projects.size === 0 && (label ?? perSite ?? profile ?? projectName) !== undefined)
@@ -119,6 +134,22 @@ async function readSources(
     outcomes.push(project.ok ? ok([project.value]) : project);
   }
   return outcomes;
+}
+
+async function findKinds(documents: readonly YamlDocument[], { listKinds }: ParseOptions) {
+  const manifests = documents
+    .map(({ value }) => value)
+    .filter(isObject)
+    .filter(({ apiVersion }) => apiVersion === API_VERSION);
+  const declared = manifests.flatMap(({ kind, metadata }) =>
+    kind === DEFINITION_KIND && isObject(metadata) ? String(metadata.name) : [],
+  );
+  const unknown = manifests
+    .map(({ kind }) => String(kind))
+    .filter((kind) => isCustomKind(kind) && !declared.includes(kind));
+  const registered = unknown.length > 0 ? ((await listKinds?.(unknown)) ?? []) : [];
+  const custom = new Set([...declared, ...registered].filter(isCustomKind));
+  return [...KINDS.map(({ kind }) => kind), ...custom];
 }
 
 function parseSource({
@@ -143,10 +174,7 @@ function withFullName(resource: Resource, namespace: string): Resource {
   };
 }
 
-async function readResources(
-  source: ManifestSource,
-  document: YamlDocument,
-): Promise<ReadResources> {
+async function readResources(source: Source, document: YamlDocument): Promise<ReadResources> {
   const { start, value } = document;
   const where = {
     line: start.line,
@@ -172,7 +200,7 @@ async function readResources(
         : members;
     }
   }
-  if (!isObject(value) || !isObject(value.spec) || !hasModuleFile(value.spec)) {
+  if (!isObject(value) || !hasBuiltInSpec(value) || !hasModuleFile(value.spec)) {
     const read = await readDocument(source, document);
     return read.ok ? ok([{ resource: read.value, ...where }]) : read;
   }
@@ -197,7 +225,7 @@ async function readResources(
 
 /** Reads each entry of `spec.resources` like a manifest, so that it can refer to local files. */
 async function readMembers(
-  source: ManifestSource,
+  source: Source,
   application: YamlDocument,
   values: readonly unknown[],
 ): Promise<ReadResources> {
@@ -212,13 +240,20 @@ async function readMembers(
   return ok(outcomes.flatMap((outcome) => (outcome.ok ? outcome.value : [])));
 }
 
+/** The fields of a custom kind never refer to local files, whatever their names are. */
+function hasBuiltInSpec<Fields extends Record<string, unknown>>(
+  value: Fields,
+): value is Fields & { spec: Record<string, unknown> } {
+  return isObject(value.spec) && !isCustomKind(String(value.kind));
+}
+
 function hasModuleFile({ moduleFile, runtime }: Record<string, unknown>): boolean {
   return runtime === 'wasm' && moduleFile !== undefined;
 }
 
 type Read = Result<Resource, readonly ErrorDetail[]>;
 
-async function readDocument(source: ManifestSource, document: YamlDocument): Promise<Read> {
+async function readDocument(source: Source, document: YamlDocument): Promise<Read> {
   if (!isObject(document.value))
     return refused([
       at(source, document, [], 'expected a resource: apiVersion, kind, metadata and spec'),
@@ -244,7 +279,7 @@ function checked(source: ManifestSource, document: YamlDocument, value: unknown)
  * system causes one error rather than one per field.
  */
 function checkHeader(
-  source: ManifestSource,
+  source: Source,
   document: YamlDocument,
   value: Record<string, unknown>,
 ): ErrorDetail[] {
@@ -257,14 +292,16 @@ function checkHeader(
       at(source, document, ['apiVersion'], `expected ${API_VERSION}, got ${show(apiVersion)}`),
     );
   if (kind === undefined)
-    problems.push(at(source, document, ['kind'], `is missing; known kinds: ${NAMES.join(', ')}`));
-  else if (typeof kind !== 'string' || !NAMES.includes(kind))
+    problems.push(
+      at(source, document, ['kind'], `is missing; known kinds: ${source.kinds.join(', ')}`),
+    );
+  else if (typeof kind !== 'string' || !source.kinds.includes(kind))
     problems.push(
       at(
         source,
         document,
         ['kind'],
-        `unknown kind ${show(kind)}; known kinds: ${NAMES.join(', ')}`,
+        `unknown kind ${show(kind)}; known kinds: ${source.kinds.join(', ')}`,
       ),
     );
   return problems;
@@ -278,8 +315,8 @@ async function withScript(
   document: YamlDocument,
   value: Record<string, unknown>,
 ): Promise<Complete> {
+  if (!hasBuiltInSpec(value) || value.spec.scriptFile === undefined) return ok(value);
   const { spec } = value;
-  if (!isObject(spec) || spec.scriptFile === undefined) return ok(value);
   if (spec.runtime !== 'python' && spec.runtime !== 'javascript') return ok(value);
   const place = ['spec', 'scriptFile'];
   const { scriptFile, ...rest } = spec;

@@ -18,8 +18,7 @@ import { formatDetail } from '../texts/error-details.ts';
 import { isWithin, UploadGuard, type UploadOptions } from '../upload-guard.ts';
 import { DiskTree, decodeLeniently } from './disk-tree.ts';
 import type { FileListing, LocalFiles, LocalFolder, ManifestSource } from './manifest-source.ts';
-import { type Manifest, parseManifests } from './parse-manifests.ts';
-import type { ProjectFlags } from './project-format.ts';
+import { type Manifest, type ParseOptions, parseManifests } from './parse-manifests.ts';
 
 type ManifestShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr' | 'stdin'>;
 
@@ -33,7 +32,7 @@ const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
-  options: ProjectFlags & UploadOptions & { readonly namespace?: string } = {},
+  options: ParseOptions & UploadOptions & { readonly namespace?: string } = {},
 ): Promise<Manifest[]> {
   const guard = await UploadGuard.open(shell, options);
   const manifests = await parseManifests(

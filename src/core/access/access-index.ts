@@ -15,7 +15,7 @@ import type {
   UserEntry,
 } from '../model/access.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
-import { PERMISSIONS } from './permissions.ts';
+import { knownPermissions } from './permissions.ts';
 import type { Grant, Identity, Principal, Scope } from './principal.ts';
 
 export type UserToken = UserEntry['tokens'][number] & { readonly owner: Identity };
@@ -135,7 +135,7 @@ export function ownerKeyOf({ identity, name }: Principal): string {
 
 export function grantOf({ level, namespaces, permissions }: BindingEntry): Grant {
   return {
-    permissions: PERMISSIONS.filter((permission) => permissions.includes(permission)),
+    permissions: knownPermissions(permissions),
     namespaces: namespaces.length === 0 ? null : namespaces,
     level,
   };

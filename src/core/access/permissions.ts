@@ -1,5 +1,7 @@
 /** The permissions that make up roles, and the built-in roles (docs/how-to/access.md). */
 
+import { isKindPermission, type KindPermission } from '../kinds/custom/names.ts';
+
 /** The permissions that a binding can limit to specific namespaces. */
 export const NAMESPACE_PERMISSIONS = [
   'services.read',
@@ -42,7 +44,23 @@ export const SYSTEM_PERMISSIONS = [
 ] as const;
 
 export const PERMISSIONS = [...NAMESPACE_PERMISSIONS, ...SYSTEM_PERMISSIONS] as const;
-export type Permission = (typeof PERMISSIONS)[number];
+export type Permission = (typeof PERMISSIONS)[number] | KindPermission;
+
+/**
+ * The built-in permission that includes this one for every custom kind. New built-in permissions
+ * would be missing from the rights in old log entries, and from the bindings of an older parent.
+ */
+export function findBroaderPermission(permission: Permission): Permission | undefined {
+  if (!isKindPermission(permission)) return undefined;
+  if (permission.endsWith('.status')) return 'system.write';
+  return permission.endsWith('.read') ? 'configs.read' : 'configs.write';
+}
+
+/** Drops what only a newer version knows, and repetitions. */
+export function knownPermissions(names: readonly string[]): Permission[] {
+  const builtIn = PERMISSIONS.filter((permission) => names.includes(permission));
+  return [...builtIn, ...new Set(names.filter(isKindPermission))];
+}
 
 const VIEWER = [
   'services.read',

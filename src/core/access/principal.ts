@@ -9,6 +9,7 @@
  */
 import type { BindingEntry } from '../model/access.ts';
 import {
+  findBroaderPermission,
   PERMISSIONS,
   type Permission,
   SYSTEM_PERMISSIONS,
@@ -86,8 +87,10 @@ export function principalOfRole(name: string, role: keyof typeof TOKEN_PERMISSIO
 const OF_SYSTEM: ReadonlySet<Permission> = new Set(SYSTEM_PERMISSIONS);
 
 /** Whether the principal has the permission in `scope` or, without a scope, in all namespaces. */
-export function isAllowed({ grants }: Principal, permission: Permission, scope?: Scope): boolean {
-  return grants.some(({ level, namespaces, permissions }) => {
+export function isAllowed(principal: Principal, permission: Permission, scope?: Scope): boolean {
+  const broader = findBroaderPermission(permission);
+  if (broader && isAllowed(principal, broader, scope)) return true;
+  return principal.grants.some(({ level, namespaces, permissions }) => {
     if (!permissions.includes(permission)) return false;
     if (namespaces === null) return true;
     if (OF_SYSTEM.has(permission)) return permission === 'nodes.read';

@@ -6,6 +6,7 @@
 import { levelOf, splitLevel } from '../base/ids.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
 import { splitServiceKey } from '../base/parent-key.ts';
+import { KIND_NAME_PATTERN } from '../kinds/custom/names.ts';
 import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 
@@ -79,11 +80,12 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
 /** Returns the scope of an event's subject, or null if the event belongs to no namespace. */
 export function scopeOfEvent({ subject }: { readonly subject: string }): Scope | null {
   const [kind = '', ...name] = subject.split('/');
-  return SCOPE_OF_SUBJECT.get(kind)?.(name.join('/')) ?? null;
+  const scopeOf = KIND_NAME_PATTERN.test(kind) ? scopeOfName : SCOPE_OF_SUBJECT.get(kind);
+  return scopeOf?.(name.join('/')) ?? null;
 }
 
 const SYSTEM_SUBJECT =
-  /^(?:alert|backupstore|certificateissuer|child|cleanuppolicy|cluster|exporter|node|orchestrator|policy-module|replica|site|valueset)(?:\/|$)/;
+  /^(?:alert|backupstore|certificateissuer|child|cleanuppolicy|cluster|exporter|kind|node|orchestrator|policy-module|replica|site|valueset)(?:\/|$)/;
 
 /** Whether the event belongs to the system log, which providers read (constellations 4.9). */
 export function isSystemEvent({ subject }: { readonly subject: string }): boolean {

@@ -96,6 +96,8 @@ export interface ResourceKind<
   readonly singular: string;
   readonly plural: string;
   readonly short: readonly string[];
+  /** The path of its routes after `/v1/`. Needed only if that is not the plural. */
+  readonly path?: string;
   /** The permissions needed to read a resource of this kind, and to apply or delete one. */
   readonly permissions: { readonly read: Permission; readonly write: Permission };
   /** Set if resources of this kind belong to namespaces rather than to the whole orchestrator. */
@@ -169,7 +171,8 @@ export interface ResourceRules<Spec = unknown> {
   findProblem?(state: OrchestratorState, declaration: Declaration<Spec>): string | null;
   apply(
     state: OrchestratorState,
-    declaration: Declaration<Spec> & Pick<ResourceRequest, 'folderBytes' | 'tokenId'>,
+    declaration: Declaration<Spec> &
+      Pick<ResourceRequest, 'checkedAgainst' | 'folderBytes' | 'tokenId'>,
     atMs: number,
     changes: Changes,
   ): RequestResult;

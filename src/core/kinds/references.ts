@@ -8,6 +8,7 @@
  *  - namespaces/shareable-kinds: Only services, artifacts and objects can be referenced from
  *    another namespace.
  */
+
 import {
   DEFAULT_NAMESPACE,
   fullKey,
@@ -18,6 +19,8 @@ import {
   relativeName,
 } from '../base/namespaces.ts';
 import type { Finding } from '../model/validation.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
+import { DEFINITION_KIND } from './custom/names.ts';
 
 /**
  * What a field refers to. A `cluster` is `TOPOLOGY/REGION/CLUSTER`, and an `output` is an object to
@@ -71,6 +74,12 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
   Queue: {},
   Secret: { provides: 'secret' },
 };
+
+/** The kinds that have namespaces at this orchestrator, including the custom ones. */
+export function namespacedKinds(state: OrchestratorState): string[] {
+  const custom = state.resourcesOf(DEFINITION_KIND).map(({ name }) => name);
+  return [...Object.keys(REFERENCE_FIELDS), ...custom];
+}
 
 interface Reference {
   readonly named: Named;

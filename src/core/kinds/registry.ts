@@ -10,6 +10,8 @@ import { valueSetKind } from '../../services/values/core/kind.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
+import { customKind, definitionKind } from './custom/kind.ts';
+import { KIND_NAME_PATTERN } from './custom/names.ts';
 import type { Resource, ResourceKind } from './kind.ts';
 import { namespaceKind } from './namespace/kind.ts';
 import { roleKind } from './role/kind.ts';
@@ -19,6 +21,7 @@ import { serviceKind } from './service/kind.ts';
 import { userKind } from './user/kind.ts';
 
 export const KINDS: readonly ResourceKind[] = [
+  definitionKind,
   namespaceKind,
   cleanupKind,
   userKind,
@@ -34,9 +37,26 @@ export const KINDS: readonly ResourceKind[] = [
   serviceKind,
 ];
 
-/** Looks up a kind by the name that manifests use. */
+/** Whether only a custom kind can have this name. The state knows if it is registered. */
+export function isCustomKind(name: string): boolean {
+  return KIND_NAME_PATTERN.test(name) && !KINDS.some(({ kind }) => kind === name);
+}
+
+/** Looks up a kind by the name that manifests use. A custom kind need not be registered. */
 export function kindNamed(name: string): ResourceKind | undefined {
-  return KINDS.find(({ kind }) => kind === name);
+  return isCustomKind(name) ? customKind(name) : KINDS.find(({ kind }) => kind === name);
+}
+
+/** Looks up a kind by the name that commands, events and watches use. */
+export function kindWithSingular(singular: string): ResourceKind | undefined {
+  return isCustomKind(singular)
+    ? customKind(singular)
+    : KINDS.find((kind) => kind.singular === singular);
+}
+
+/** The built-in kinds, then the custom kinds among `names`: the order in which they are applied. */
+export function kindsWith(names: Iterable<string>): readonly ResourceKind[] {
+  return [...KINDS, ...[...new Set(names)].filter(isCustomKind).map(customKind)];
 }
 
 /**

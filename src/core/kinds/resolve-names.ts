@@ -6,7 +6,7 @@ import { fullNameOf } from '../model/names.ts';
 import { type Finding, formatPath, validate } from '../model/validation.ts';
 import type { Resource } from './kind.ts';
 import { foreignReferences, withFullNames, withRelativeNames } from './references.ts';
-import { kindNamed } from './registry.ts';
+import { isCustomKind, kindNamed } from './registry.ts';
 
 type Resolved<T> = Result<T, readonly Finding[]>;
 
@@ -24,6 +24,7 @@ export function resolveNames(
   if (!kind?.isNamespaced) return ok(resource);
   const name = fullNameOf(resource.metadata, fallback);
   const named = { ...resource, metadata: { name, labels: resource.metadata.labels } };
+  if (isCustomKind(kind.kind)) return ok(named); // its spec means nothing to the orchestrator
   const namespace = namespaceOf(name);
   return (
     kind.resolveMembers?.(named, (member) => resolveNames(member, namespace, isValidated)) ??

@@ -7,6 +7,7 @@ import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import { valueSetRules } from '../../services/values/core/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
+import { definitionRules } from './custom/rules.ts';
 import type { ResourceRules } from './kind.ts';
 import { namespaceRules } from './namespace/rules.ts';
 import { roleRules } from './role/rules.ts';
@@ -17,6 +18,7 @@ import { userRules } from './user/rules.ts';
 export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['CleanupPolicy', cleanupRules as ResourceRules],
   ['Config', configRules as ResourceRules],
+  ['Kind', definitionRules as ResourceRules],
   ['Namespace', namespaceRules as ResourceRules],
   ['Secret', secretRules as ResourceRules],
   ['ValueSet', valueSetRules as ResourceRules],

@@ -41,7 +41,7 @@ const table = {
   unknown_kind: {
     status: 400,
     message: 'Unknown resource kind',
-    hint: 'List the kinds: tendril get --help.',
+    hint: 'List the built-in kinds: tendril get --help. List the custom ones: tendril get kinds.',
   },
   too_large: {
     status: 413,
@@ -229,6 +229,11 @@ const table = {
     status: 409,
     message: 'Conflict',
     hint: 'Check the current state: tendril describe KIND NAME.',
+  },
+  schema_conflict: {
+    status: 409,
+    message: 'Existing resources do not match the new schema',
+    hint: 'Change them in the same apply as the kind, or delete them first.',
   },
   lock_closed: {
     status: 409,

@@ -1,5 +1,7 @@
 /** The resource quota and the request rate limit of a namespace (docs/how-to/quotas.md). */
+
 import * as z from 'zod/mini';
+import { limits } from '../base/limits/limits.ts';
 import {
   BYTES_PATTERN,
   CORES_PATTERN,
@@ -9,6 +11,7 @@ import {
   parseCores,
   roundBytes,
 } from '../base/quantity.ts';
+import { KIND_NAME_PATTERN } from '../kinds/custom/names.ts';
 import { quantity } from './spec/fields.ts';
 
 export const QUOTA_RESOURCES = ['cpu', 'memory', 'disk', 'instances', 'tasks', 'nodes'] as const;
@@ -28,6 +31,14 @@ export const quotaSchema = z.strictObject({
   tasks: z.optional(count),
   /** The number of pool nodes in the namespace's topologies. */
   nodes: z.optional(count),
+  /** The number of resources of each custom kind. */
+  kinds: z.optional(
+    z
+      .record(z.string().check(z.regex(KIND_NAME_PATTERN, 'expected a custom kind')), count)
+      .check(
+        z.refine((all) => Object.keys(all).length <= limits.customKinds, 'has too many kinds'),
+      ),
+  ),
 });
 export type Quota = z.output<typeof quotaSchema>;
 

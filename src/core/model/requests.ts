@@ -2,6 +2,7 @@
 
 import type { FeatureRequest } from '../../features/requests.ts';
 import type { Result } from '../base/result.ts';
+import type { StatusUpdate } from '../kinds/custom/schema.ts';
 import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
@@ -33,6 +34,15 @@ export interface ResourceRequest {
   readonly folderBytes?: number | undefined;
   /** For a GitSource: the token that it must not outlive. */
   readonly tokenId?: string | undefined;
+  /** For a Kind or a custom resource: a digest of the state that the leader validated it with. */
+  readonly checkedAgainst?: string | undefined;
+}
+
+/** Replaces the status of a resource of a custom kind. */
+export interface StatusRequest extends StatusUpdate {
+  readonly type: 'writeStatus';
+  readonly kind: string;
+  readonly name: string;
 }
 
 /** The requests that a person has sent together, with what that person has accepted. */
@@ -73,6 +83,7 @@ export type ClientRequest =
   | ApplicationRequest
   | ServiceRequest
   | ResourceRequest
+  | StatusRequest
   /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
   | ({ readonly type: 'recordAction'; readonly origin?: PendingAction['origin'] } & RecordedAction)
   /** Stops all instances and deletes the service. */

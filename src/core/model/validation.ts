@@ -156,7 +156,7 @@ function flattenUnion(
   return branches[0] ?? [finding(path, issue.message)];
 }
 
-function finding(path: Path, message: string): Finding {
+export function finding(path: Path, message: string): Finding {
   return { field: shortened(formatPath(path)), message: shortened(message), path };
 }
 

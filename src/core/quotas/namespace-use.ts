@@ -45,6 +45,13 @@ export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
   return use;
 }
 
+/** The number of resources of each custom kind that this quota limits. */
+export function kindUseOf(state: OrchestratorState, namespace: string, { kinds = {} }: Quota) {
+  return Object.fromEntries(
+    Object.keys(kinds).map((kind) => [kind, resourcesIn(state, kind, namespace).length]),
+  );
+}
+
 /** Explains how the namespace's usage exceeds this quota, or returns null if it does not. */
 export function explainExcess(
   state: OrchestratorState,
@@ -56,6 +63,9 @@ export function explainExcess(
     const [used, most] = [use, quota].map((of) => formatQuotaAmount(resource, of[resource] ?? 0));
     return `${resource} ${used} of ${most}`;
   });
+  for (const [kind, used] of Object.entries(kindUseOf(state, namespace, quota)))
+    if (used > (quota.kinds?.[kind] ?? 0))
+      amounts.push(`${kind} ${used} of ${quota.kinds?.[kind]}`);
   if (amounts.length === 0) return null;
   return `exceeds its quota (${amounts.join(', ')}); nothing is stopped, but usage cannot grow`;
 }

@@ -12,7 +12,7 @@ import { HistoryTable, keyOfSubject, storedSizeOfHistory } from '../../releases/
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { splitServiceKey } from '../base/parent-key.ts';
-import { REFERENCE_FIELDS } from '../kinds/references.ts';
+import { namespacedKinds } from '../kinds/references.ts';
 import { jsonSizeOf } from '../model/messages/json-size.ts';
 import type { RequestRefusal } from '../model/requests.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
@@ -67,7 +67,7 @@ export class StorageBudget {
     };
     for (const service of this.#state.services.values())
       count(service.service, storedSizeOfService(service));
-    for (const kind of Object.keys(REFERENCE_FIELDS))
+    for (const kind of namespacedKinds(this.#state))
       for (const record of this.#state.resourcesOf(kind))
         count(record.name, storedSizeOfResource(record));
     for (const [subject, history] of this.#state.part(HistoryTable).bySubject)

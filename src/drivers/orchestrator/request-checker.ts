@@ -58,6 +58,8 @@ export interface PreparationContext {
   readonly state: OrchestratorState;
   /** Nothing may be stored. */
   readonly isDryRun: boolean;
+  /** All parts of the request's change. */
+  readonly parts?: readonly ClientRequest[] | undefined;
 }
 
 export interface RequestCheckerComponents {
@@ -148,6 +150,7 @@ export class RequestChecker {
   async prepare(
     request: ClientRequest,
     isDryRun = false,
+    parts?: readonly ClientRequest[],
   ): Promise<Result<ClientRequest, RequestRefusal>> {
     if (request.type === 'applyApplication') {
       const members: MemberRequest[] = [];
@@ -158,7 +161,7 @@ export class RequestChecker {
       }
       return ok({ ...request, members });
     }
-    const context = { state: this.#components.driver.core.state, isDryRun };
+    const context = { state: this.#components.driver.core.state, isDryRun, parts };
     let prepared: Result<ClientRequest, RequestRefusal> = ok(request);
     for (const feature of this.#components.hooks)
       if (prepared.ok && feature.prepareRequest)

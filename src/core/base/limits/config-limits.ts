@@ -1,4 +1,4 @@
-/** Limits on namespaces, configs and secrets. They are part of `limits`. */
+/** Limits on namespaces, configs, secrets and custom kinds. They are part of `limits`. */
 export const configLimits = {
   /** Namespaces of one orchestrator. Protects its memory and its snapshots. */
   namespaces: 1_000,
@@ -53,4 +53,22 @@ export const configLimits = {
    * of reports.
    */
   lackingNodes: 10,
+  /** Custom kinds of one orchestrator. Protects its memory and its snapshots. */
+  customKinds: 100,
+  /** Resources of all custom kinds together. Protects the memory and the snapshots. */
+  customResources: 5_000,
+  /** Size of a custom kind's schema, as JSON. Protects the CPU of the leader. */
+  customSchemaBytes: 32 * 1024,
+  /** Size of a custom resource's spec, as JSON. Protects the log. */
+  customSpecBytes: 32 * 1024,
+  /** Size of a custom resource's status, as JSON. Protects the log from a busy controller. */
+  customStatusBytes: 4 * 1024,
+  /** Levels of objects and lists in such a schema, spec or status. Protects the stack. */
+  customDepth: 24,
+  /** Length of one pattern in a schema. Protects the leader, which compiles it. */
+  customPatternLength: 200,
+  /** Characters and compiled instructions of all patterns in a schema. Protects the leader. */
+  customPatternSize: 4_000,
+  /** Steps to check one spec against its schema. Protects the leader's event loop. */
+  customCheckSteps: 1_000_000,
 } as const;

@@ -31,7 +31,7 @@ import {
   storedSizeOfVersion,
 } from '../../quotas/storage-budget.ts';
 import type { ResourceRules } from '../kind.ts';
-import { CONTENT_KINDS, REFERENCE_FIELDS } from '../references.ts';
+import { CONTENT_KINDS, namespacedKinds } from '../references.ts';
 import type { SealedSecretSpec } from '../secret/schema.ts';
 import type { ConfigSpec } from './schema.ts';
 
@@ -148,7 +148,7 @@ export function refuseOversizedUsers(
   { application, present }: { application?: string; present: ResourceRecord | undefined },
 ): RequestRefusal | null {
   const { kind, labels, name, spec } = record;
-  if (!(kind in REFERENCE_FIELDS)) return null;
+  if (!namespacedKinds(state).includes(kind)) return null;
   if (isEqual([labels, spec], [present?.labels, present?.spec])) return null;
   const replacedBytes = present && storedSizeOfResource(present);
   const overBudget = budget.reserve(storedSizeOfResource(record), replacedBytes);

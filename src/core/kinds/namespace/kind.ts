@@ -1,7 +1,7 @@
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
-import { explainExcess, servicesIn, useOf } from '../../quotas/namespace-use.ts';
+import { explainExcess, kindUseOf, servicesIn, useOf } from '../../quotas/namespace-use.ts';
 import type { ResourceKind } from '../kind.ts';
 import { namespaceColumns } from './columns.ts';
 import { findNamespace } from './rules.ts';
@@ -51,6 +51,7 @@ function namespaceView(
 ): NamespaceView {
   const services = servicesIn(state, name).length;
   const use = useOf(state, name);
-  // The cast is safe: the spec was parsed when it was applied.
-  return { name, labels, createdAtMs, updatedAtMs, services, use, spec: spec as NamespaceSpec };
+  const own = spec as NamespaceSpec; // it was parsed when it was applied
+  const ofKinds = own.quota?.kinds && { kindUse: kindUseOf(state, name, own.quota) };
+  return { name, labels, createdAtMs, updatedAtMs, services, use, ...ofKinds, spec: own };
 }

@@ -16,9 +16,10 @@ import { storedObjects } from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess, servicesIn } from '../../quotas/namespace-use.ts';
+import { DEFINITION_KIND } from '../custom/names.ts';
 import type { ResourceRules } from '../kind.ts';
 import { KindRecords } from '../records.ts';
-import { REFERENCE_FIELDS } from '../references.ts';
+import { namespacedKinds } from '../references.ts';
 import { refuseBound } from '../role/rules.ts';
 import { bindingsOfNamespace } from '../role-binding/rules.ts';
 import { warnOfKeptAccess } from './kept-access.ts';
@@ -40,6 +41,11 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     const present = findNamespace(state, name);
     const early = records.check(state, declaration, present);
     if (early) return early;
+    const limited = (present?.spec as NamespaceSpec | undefined)?.quota?.kinds ?? {};
+    const unknown = Object.keys(spec.quota?.kinds ?? {}).find(
+      (kind) => !(kind in limited) && !state.resource(DEFINITION_KIND, kind),
+    );
+    if (unknown) return refuseRequest('unknown_kind', unknown);
     warnOfKeptAccess(state, name, spec, changes);
     warnOfKeptPriorities(state, name, spec, changes);
     const answer = records.store(state, declaration, atMs, changes, present);
@@ -85,7 +91,7 @@ export function rateLimitOf(state: OrchestratorState, name: string): NamespaceSp
 /** Lists the contents of the namespace, as strings such as `service web`. */
 function membersOf(state: OrchestratorState, namespace: string): string[] {
   const isInside = (scope: Scope) => scope.level === 0 && scope.namespace === namespace;
-  const resources = Object.keys(REFERENCE_FIELDS).flatMap((kind) => state.resourcesOf(kind));
+  const resources = namespacedKinds(state).flatMap((kind) => state.resourcesOf(kind));
   return [
     ...servicesIn(state, namespace).map(({ key }) => `service ${shortName(key)}`),
     ...resources

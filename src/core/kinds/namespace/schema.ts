@@ -38,6 +38,8 @@ export const namespaceViewSchema = z.strictObject({
   services: z.int(),
   /** The usage that counts against the namespace's quota. */
   use: quotaUseSchema,
+  /** The number of resources of each custom kind that the quota limits. */
+  kindUse: z.optional(z.record(z.string(), z.int())),
   spec: namespaceSpecSchema,
 });
 export type NamespaceView = z.output<typeof namespaceViewSchema>;

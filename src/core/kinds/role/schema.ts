@@ -1,16 +1,27 @@
 /** A Role: a named list of permissions. */
+
 import * as z from 'zod/mini';
 import { PERMISSIONS } from '../../access/permissions.ts';
 import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
+import { KIND_PERMISSION_PATTERN, type KindPermission } from '../custom/names.ts';
+
+const permissionSchema = z.union([
+  z.enum(PERMISSIONS),
+  // The cast is safe, because the pattern describes the type.
+  z
+    .string()
+    .check(z.regex(KIND_PERMISSION_PATTERN, { abort: true })) as z.ZodMiniType<KindPermission>,
+]);
 
 export const roleSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Role'),
   metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
   spec: z.strictObject({
-    permissions: z.array(z.enum(PERMISSIONS)).check(z.minLength(1), maxItems(PERMISSIONS.length)),
+    permissions: z.array(permissionSchema).check(z.minLength(1), maxItems(limits.bindingNames)),
   }),
 });
 export type RoleSpec = z.output<typeof roleSchema>['spec'];

@@ -4,8 +4,8 @@ import { scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { refuseOversizedUsers } from '../../kinds/config/rules.ts';
-import { REFERENCE_FIELDS } from '../../kinds/references.ts';
-import { kindNamed } from '../../kinds/registry.ts';
+import { customRules, writeStatus } from '../../kinds/custom/rules.ts';
+import { isCustomKind, kindNamed } from '../../kinds/registry.ts';
 import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import { scopeOfSecret } from '../../kinds/secret/seal.ts';
@@ -21,30 +21,39 @@ export const RESOURCE_REQUESTS = {
     since: ({ kind, spec }) => sinceOfResource(kind, spec),
     needs,
     refuseSender: (state, sender, { kind, name, spec }) =>
-      RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
+      rulesOf(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
     refuse: (state, request) =>
       refuseOversizedUsers(state, request, new StorageBudget(state, request.name), {
         present: state.resource(request.kind, request.name),
       }),
-    quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
-    createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
+    quota: (state, request) => rulesOf(request.kind)?.quota?.(state, request) ?? null,
+    createsIn: ({ kind, name }) => (kindNamed(kind)?.isNamespaced ? [namespaceOf(name)] : []),
     apply: (state, request, changes, atMs) =>
-      RULES.get(request.kind)?.apply(state, request, atMs, changes) ??
+      rulesOf(request.kind)?.apply(state, request, atMs, changes) ??
       refuseRequest('unknown_kind', request.kind),
   },
   deleteResource: {
     since: ({ kind }) => kindOf(kind).since,
     needs,
     refuseSender: (state, sender, { kind, name }) =>
-      RULES.get(kind)?.refuseSender?.(state, sender, name, undefined) ?? null,
-    audit: (request) => auditAs(request.kind.toLowerCase(), 'delete')(request),
+      rulesOf(kind)?.refuseSender?.(state, sender, name, undefined) ?? null,
+    audit: (request) => auditAs(subjectWordOf(request.kind), 'delete')(request),
     quota: null,
     createsIn: null,
     apply: (state, { kind, name }, changes, atMs) =>
-      RULES.get(kind)?.delete(state, name, atMs, changes) ?? refuseRequest('unknown_kind', kind),
+      rulesOf(kind)?.delete(state, name, atMs, changes) ?? refuseRequest('unknown_kind', kind),
   },
+  writeStatus,
 } satisfies Partial<RequestDefinitions<ClientRequest>>;
+
+function rulesOf(kind: string) {
+  return isCustomKind(kind) ? customRules(kind) : RULES.get(kind);
+}
+
+function subjectWordOf(kind: string): string {
+  return isCustomKind(kind) ? kind : kind.toLowerCase();
+}
 
 function needs(request: { readonly kind: string; readonly name: string }): RequiredPermission[] {
   const { isNamespaced, permissions } = kindOf(request.kind);
@@ -72,5 +81,5 @@ export function auditResource(kind: string, name: string): AuditedAction {
     const secret = spec as SealedSecretSpec;
     return { labels, spec: { ...scopeOfSecret(secret), data: secret.digests } };
   };
-  return { subject: `${kind.toLowerCase()}/${name}`, read };
+  return { subject: `${subjectWordOf(kind)}/${name}`, read };
 }

@@ -282,6 +282,10 @@ export interface ResourceRecord {
   readonly spec: unknown;
   /** For a folder Artifact: the size of its files. */
   readonly folderBytes?: number | undefined;
+  /** For a resource of a custom kind: the number of specs that it has had. */
+  readonly generation?: number;
+  /** For a resource of a custom kind: what its controller has reported, and for which spec. */
+  readonly observed?: { readonly generation: number; readonly status: Record<string, unknown> };
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
 }

@@ -1,4 +1,5 @@
 /** Decides whether the arguments of a command name a service or an application. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -11,6 +12,7 @@ import {
   pluralOf,
   type Reference,
 } from '../../../cli/kinds.ts';
+import { withCustomKinds } from '../../../cli/names/custom-kinds.ts';
 import { resolveName } from '../../../cli/names/resolve-names.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import type { Shell } from '../../../cli/shell.ts';
@@ -67,13 +69,14 @@ async function findError(reading: Promise<unknown>): Promise<string | null> {
 
 /**
  * For commands that take `KIND NAME`: adds the kind if the only word is `NAME` or
- * `APPLICATION/MEMBER`, and throws if nothing has that name.
+ * `APPLICATION/MEMBER`, and throws if nothing has that name. Custom kinds get their exact name.
  */
 export async function withKind(
   shell: Shell,
   command: Command,
-  words: readonly string[],
+  written: readonly string[],
 ): Promise<readonly string[]> {
+  const words = await withCustomKinds(shell, command, written);
   const [word = ''] = words;
   const [name = ''] = word.split('/');
   const isMember = expandMember(word) !== word;
