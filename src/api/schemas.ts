@@ -14,6 +14,7 @@ import { limits } from '../core/base/limits/limits.ts';
 import { FULL_NAME_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
 import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
+import { customViewSchema } from '../core/kinds/custom/schema.ts';
 import { isCustomKind, KINDS } from '../core/kinds/registry.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
@@ -388,6 +389,7 @@ const NAMES: readonly (readonly [string, z.core.$ZodType])[] = [
   ['ChosenInstance', chosenInstanceSchema],
   ['ServiceDirectory', serviceDirectorySchema],
   ['ChildView', childViewSchema],
+  ['CustomResource', customViewSchema],
   ['EventView', eventViewSchema],
   ['NodeUsage', nodeUsageViewSchema],
   ['TokenView', tokenViewSchema],

@@ -53,6 +53,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   not_a_member: 'refused',
   certificate_refused: 'refused',
   conflict: 'refused',
+  schema_conflict: 'refused',
   other_application: 'refused',
   needs_consent: 'refused',
   changed_since_preview: 'refused',

@@ -29,7 +29,7 @@ import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
 import { definitionKind } from '../../core/kinds/custom/kind.ts';
 import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
-import type { DefinitionView } from '../../core/kinds/custom/schema.ts';
+import { type DefinitionView, wordsOfKind } from '../../core/kinds/custom/schema.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { completePrograms } from '../../core/kinds/service/complete-programs.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
@@ -196,13 +196,15 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   /** The custom kinds that the user may read, or for which the user has a permission. */
-  customKinds(): DefinitionView[] {
-    // The cast is safe, because these are the views of this kind.
-    return (this.#backend.resources(definitionKind) as DefinitionView[]).filter(({ name }) =>
+  customKinds() {
+    const isVisible = ({ name }: DefinitionView) =>
       [definitionKind.permissions.read, ...Object.values(permissionsOfKind(name))].some((one) =>
         isAllowedSomewhere(this.principal, one),
-      ),
-    );
+      );
+    // The cast is safe, because these are the views of this kind.
+    return (this.#backend.resources(definitionKind) as DefinitionView[])
+      .filter(isVisible)
+      .map(({ name, spec }) => ({ name, plural: wordsOfKind(name, spec)[1] }));
   }
 
   /** Throws unless the user has the permission somewhere, and then unless the kind exists. */

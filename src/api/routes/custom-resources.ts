@@ -7,8 +7,8 @@ import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
 import {
   customSchema,
   customViewSchema,
-  definitionViewSchema,
   kindNameSchema,
+  kindSummarySchema,
   statusUpdateSchema,
 } from '../../core/kinds/custom/schema.ts';
 import { fullNameSchema } from '../../core/model/names.ts';
@@ -40,7 +40,7 @@ export function customResourceRoutes(api: Api, context: RouteContext): void {
         operationId: 'listUsableKinds',
         summary: 'Lists the custom kinds that the caller may see or use',
         tags,
-        response: { 200: list(definitionViewSchema) },
+        response: { 200: list(kindSummarySchema) },
       },
       config: { permission: 'any' },
     },

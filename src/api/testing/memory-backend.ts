@@ -46,6 +46,7 @@ import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
 import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
+import { customKindHooks } from '../../features/custom-kinds/node/replica.ts';
 import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
 import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
@@ -165,7 +166,9 @@ export class MemoryBackend implements Backend {
     const results: Outcome[] = [];
     for (const [at, part] of parts.entries()) {
       beforePart?.(at, this.#core.viewContext(0), this.#core.state);
-      results.push(await this.submit(part, key && `${key}/${at}`));
+      const context = { state: this.#core.state, isDryRun: false };
+      const checked = await customKindHooks.prepareRequest(part, context);
+      results.push(checked.ok ? await this.submit(checked.value, key && `${key}/${at}`) : checked);
     }
     return answerOf(results);
   }
@@ -361,6 +364,7 @@ export class MemoryBackend implements Backend {
       }
       case 'applyResource':
       case 'deleteResource':
+      case 'writeStatus':
         return this.#applyToCore(request, request.kind);
       case 'applyApplication':
       case 'rollbackApplication':

@@ -3,7 +3,7 @@
  * out, so that the table does not repeat a mistake in the permissions. A new route needs a row.
  */
 import { createHash } from 'node:crypto';
-import { KINDS } from '../../core/kinds/registry.ts';
+import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { WATCH_KINDS } from '../schemas.ts';
 
 /** Operator, developer and viewer are bound to one namespace. `unbound` has no role. */
@@ -73,6 +73,8 @@ interface KindCase {
 const ofTeam = (spec: KindCase['spec']): KindCase => ({ read: READERS, write: WRITERS, spec });
 const ofAdmin = (spec: unknown): KindCase => ({ read: ADMIN, write: ADMIN, spec: () => spec });
 
+export const CUSTOM_KIND = 'Sign';
+
 const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Service: ofTeam((subject) => ({
     ...programOf(subject, 'exec sleep 1000000'),
@@ -102,6 +104,8 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
     remove: WRITERS,
     read: READERS,
   },
+  Kind: { ...ofAdmin({ schema: { type: 'object' } }), read: BOUND },
+  [CUSTOM_KIND]: ofTeam(({ name }) => ({ word: name })),
   Namespace: { ...ofAdmin({}), read: READERS },
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
@@ -117,10 +121,12 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
 
 /** The manifest of this kind for a subject. Kinds without namespaces have one fixed name. */
 export function manifestOf(kind: string, subject: Subject) {
-  const isNamespaced = KINDS.some((known) => known.kind === kind && known.isNamespaced);
+  const isNamespaced = kindNamed(kind)?.isNamespaced;
   const fixed = ['BackupStore', 'CertificateIssuer', 'CleanupPolicy', 'Exporter'].includes(kind)
     ? 'default'
-    : 'spare';
+    : kind === 'Kind'
+      ? 'Spare'
+      : 'spare';
   const name = isNamespaced ? fullNameOf(subject) : fixed;
   const spec = KIND_CASES[kind]?.spec(subject);
   return { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };
@@ -161,6 +167,22 @@ function kindRows({ kind, plural }: (typeof KINDS)[number]): RouteCase[] {
     row(`PUT /v1/${plural}/:name`, known.write, { name, body }),
     row(`DELETE /v1/${plural}/:name`, known.remove ?? known.write, { name }),
   ];
+}
+
+/** The path of a custom resource has two parameters. */
+function customRows(): RouteCase[] {
+  const body = (subject: Subject) => manifestOf(CUSTOM_KIND, subject);
+  const status = { observedGeneration: 1, status: {} };
+  const one = `/v1/resources/${CUSTOM_KIND}/:name`;
+  return [
+    row('GET /v1/resources', USERS),
+    row(`GET /v1/resources/${CUSTOM_KIND}`, READERS),
+    row('GET /v1/watch', READERS, { query: `kind=${CUSTOM_KIND}` }),
+    row(`GET ${one}`, READERS, { name: fullNameOf }),
+    row(`PUT ${one}`, WRITERS, { name: fullNameOf, body }),
+    row(`PUT ${one}/status`, ADMIN, { name: fullNameOf, body: status }),
+    row(`DELETE ${one}`, WRITERS, { name: fullNameOf }),
+  ].map((tried) => ({ ...tried, route: tried.route.replace(CUSTOM_KIND, ':kind') }));
 }
 
 const service = { name: fullNameOf };
@@ -417,6 +439,7 @@ const MACHINE_ROWS = [
 
 export const ROUTE_CASES: readonly RouteCase[] = [
   ...KINDS.flatMap(kindRows),
+  ...customRows(),
   ...WORK_ROWS,
   ...SYSTEM_ROWS,
   ...MACHINE_ROWS,

@@ -6,6 +6,7 @@ import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import {
   blobOfSubject,
   blobPathOf,
+  CUSTOM_KIND,
   contentOf,
   fullNameOf,
   keyOf,
@@ -69,7 +70,8 @@ export async function declareTeam(send: SendRequest, subject: Subject): Promise<
   const kinds = ['Config', 'Secret', 'Artifact', 'Queue', 'Task', 'Service', 'Topology'];
   const resources = [
     namespace,
-    ...[...kinds, 'Application'].map((kind) => manifestOf(kind, subject)),
+    { ...manifestOf('Kind', subject), metadata: { name: CUSTOM_KIND } },
+    ...[...kinds, 'Application', CUSTOM_KIND].map((kind) => manifestOf(kind, subject)),
   ];
   const objects = [{ key: keyOf(subject), ...blobOfSubject(subject) }];
   const runs = [{ id: runOf(subject), name: fullNameOf(subject) }];

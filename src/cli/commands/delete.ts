@@ -123,8 +123,9 @@ async function referencesOf(
   files: readonly string[] | undefined,
 ): Promise<readonly DeletedResource[]> {
   if (files === undefined) {
-    checkDeletable(kind?.split('/')[0]);
     const words = kind && (await withKind(shell, called, [kind, ...names]));
+    // A custom kind may have a name that other tools use for nodes or instances.
+    if (!isCustomKind(words?.[0]?.split('/')[0] ?? '')) checkDeletable(kind?.split('/')[0]);
     // An application may have the same name, so a bare name never deletes a service.
     if (names.length === 0 && words && words[0] === 'service' && words[1] !== undefined)
       throw new CodedError('invalid_request', `write the kind too: delete service ${kind}`);
@@ -222,7 +223,9 @@ async function deleteOne(
     shell.stdout.write(`${kind}/${shown} deleted${remark === null ? '' : `, ${remark}`}\n`);
     if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, owners);
   } catch (error) {
-    if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;
+    const isGone =
+      error instanceof CodedError && ['not_found', 'unknown_kind'].includes(error.code);
+    if (!(ignoreNotFound && isGone)) throw error;
   }
 }
 

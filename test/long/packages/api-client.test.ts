@@ -29,6 +29,10 @@ beforeAll(async () => {
   const file = await buildPackage('cli', edge.directory);
   await run('npm', ['install', '--offline', '--cache', 'empty-cache', file]);
   await copyFile(join(root, 'examples/add-sites.mjs'), join(edge.directory, 'add-sites.mjs'));
+  await copyFile(
+    join(root, 'examples/banners/controller.mjs'),
+    join(edge.directory, 'control.mjs'),
+  );
   const guide = await readFile(join(root, 'docs/how-to/api.md'), 'utf8');
   await write('guide.mjs', /```js\n(.*?)```/s.exec(guide)?.[1] ?? '');
 });
@@ -40,7 +44,7 @@ test("the example adds sites, and the guide's program lists them", async () => {
   expect(await run('node', ['guide.mjs'])).toBe(listing);
 });
 
-test('TypeScript accepts both programs, and finds each mistake in a third', async () => {
+test('TypeScript accepts the programs, and finds each mistake in another', async () => {
   await write(
     'wrong.mts',
     `${PRELUDE}
@@ -51,7 +55,7 @@ test('TypeScript accepts both programs, and finds each mistake in a third', asyn
     (await api.GET('/v1/sites')).error?.error.code === 'no_such_code';`,
   );
   const flags = '--noEmit --strict --checkJs --module nodenext --types node --typeRoots'.split(' ');
-  const files = ['add-sites.mjs', 'guide.mjs', 'wrong.mts'];
+  const files = ['add-sites.mjs', 'control.mjs', 'guide.mjs', 'wrong.mts'];
   const words = [...flags, join(root, 'node_modules/@types'), ...files];
   const output = await run(join(root, 'node_modules/.bin/tsc'), words).catch((one) => one.stdout);
   const expected = [2, 3, 4, 5, 6].map((line) => `wrong.mts(${line}`);

@@ -65,12 +65,20 @@ async function parse({ name, text }: ManifestText, namespace: string) {
   const source = { name: name ?? 'manifest', text, files: NO_FILES, variables: {} };
   try {
     const onNote = (note: ErrorDetail) => notes.push(formatDetail(note));
-    const manifests = await parseManifests([source], onNote, namespace);
+    const manifests = await parseManifests([source], onNote, namespace, { listKinds });
     return { resources: manifests.map(({ resource }) => resource), notes };
   } catch (error) {
     if (error instanceof CodedError) return error;
     throw error;
   }
+}
+
+async function listKinds(): Promise<string[]> {
+  // Without the list, the editor still has to show the errors of the text.
+  const response = await request<{ items: Resource['metadata'][] }>('/v1/resources').catch(
+    () => null,
+  );
+  return response?.items.map(({ name }) => name) ?? [];
 }
 
 /** Without a `preview` to confirm, this is a dry run. Throws a `RequestError`. */

@@ -69,6 +69,9 @@ const viewFields = {
 export const definitionViewSchema = z.strictObject({ ...viewFields, spec: definitionSpecSchema });
 export type DefinitionView = z.output<typeof definitionViewSchema>;
 
+/** What a command needs in order to recognise a custom kind. */
+export const kindSummarySchema = z.strictObject({ name: z.string(), plural: z.string() });
+
 export const customSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: kindNameSchema,
