@@ -1,7 +1,7 @@
 /** `tendril delete KIND NAME... | -f FILE` */
 
 import type { Command } from 'commander';
-import { kindsWith, KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
+import { isCustomKind, kindsWith, KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';

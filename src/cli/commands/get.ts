@@ -83,9 +83,10 @@ export function register(program: Command, shell: Shell): void {
     "tendril get instances -o json | jq -r '.items[].node'",
   ).action(async (kind: string, names: string[], _flags: unknown, called: Command) => {
     const flags = called.optsWithGlobals<GetFlags>();
-    const references = parseReferences(await withKind(shell, called, [kind, ...names]), KINDS);
+    const words = await withKind(shell, called, [kind, ...names]);
+    const references = parseReferences(words, KINDS);
     const kinds = new Set(references.map((reference) => reference.kind));
-    const chosen = references[0]?.kind ?? parseKind(kind);
+    const chosen = references[0]?.kind ?? parseKind(words[0] ?? kind);
     if (kinds.size > 1) throw new CodedError('invalid_request', 'use one kind at a time');
     const written = references.map((reference) => reference.name);
     await withClient(shell, called, (client) =>

@@ -59,6 +59,8 @@ export const configLimits = {
   customResources: 5_000,
   /** Size of a custom kind's schema, as JSON. Protects the CPU of the leader. */
   customSchemaBytes: 32 * 1024,
+  /** Subschemas in one schema. Protects the leader, which reads them for each resource. */
+  customSubschemas: 2_000,
   /** Size of a custom resource's spec, as JSON. Protects the log. */
   customSpecBytes: 32 * 1024,
   /** Size of a custom resource's status, as JSON. Protects the log from a busy controller. */

@@ -75,8 +75,8 @@ describe('kinds/no-ignored-keyword', () => {
       };
     });
     const ajv = new Ajv2020({ strict: false, validateSchema: false });
-    const values = fc.sample(value, { numRuns: 40, seed: 1 });
-    const verdicts = fc.sample(schema, { numRuns: 300, seed: 1 }).flatMap((field) => {
+    const values = [...fc.sample(value, { numRuns: 40, seed: 1 })];
+    const verdicts = [...fc.sample(schema, { numRuns: 300, seed: 1 })].flatMap((field) => {
       const compiled = compileSchema(withField(field));
       if (!compiled.ok) return [];
       const accepts = ajv.compile(withField(field));
@@ -102,7 +102,7 @@ describe('kinds/bounded-validation', () => {
     expect(errorsOf({ pattern: '^(a+)+$' }, `${'a'.repeat(20_000)}!`)).toContain('must match');
   });
 
-  test.each(['a'.repeat(201), '[a-z]{1000}'.repeat(5)])('a large pattern is refused', (pattern) => {
+  test.each(['a'.repeat(201), '[a-z]{1000}'.repeat(5), '\\p{L}'.repeat(40)])('a large pattern is refused', (pattern) => {
     expect(errorsOf({ pattern })).toContain('too long or repeat too much');
   });
 
@@ -113,6 +113,10 @@ describe('kinds/bounded-validation', () => {
     [{ items: { anyOf: [...Array(1_000).fill({ const: 0 }), true] } }, Array(10_000).fill(1)],
   ])('a spec that needs too many steps is refused: %#', (field, value) => {
     expect(errorsOf(field, value)).toMatch(/^spec: takes too long to check/);
+  });
+
+  test('a schema with too many parts is refused', () => {
+    expect(errorsOf({ allOf: Array(2_000).fill({}) })).toContain('at most 2000 subschemas');
   });
 
   test('a spec of the maximum size passes a usual schema', () => {

@@ -86,11 +86,15 @@ export function compileSchema(schema: Fields): Result<Validator, readonly Findin
 class SchemaReader {
   readonly problems: Finding[] = [];
   readonly patterns = new Map<string, RE2JS>();
+  #count = 0;
   #patternSize = 0;
 
   read(schema: unknown, path: Path): void {
     if (typeof schema === 'boolean' || this.problems.length >= limits.errorDetails) return;
     const refuse = (at: Path, why: string) => this.problems.push(finding([...path, ...at], why));
+    this.#count += 1;
+    if (this.#count > limits.customSubschemas)
+      return void refuse([], `a schema can have at most ${limits.customSubschemas} subschemas`);
     const parsed = validate(keywordsSchema, schema);
     if (!parsed.ok) {
       for (const { message, path: at } of parsed.error)
@@ -124,7 +128,8 @@ class SchemaReader {
   #compile(pattern: string): string | null {
     if (this.patterns.has(pattern)) return null;
     const tooLarge = 'the patterns are too long or repeat too much; use maxLength instead of {n}';
-    this.#patternSize += pattern.length;
+    // A Unicode property stands for hundreds of ranges.
+    this.#patternSize += pattern.length + 100 * (pattern.match(/\\p/gi)?.length ?? 0);
     if (pattern.length > limits.customPatternLength || this.#patternSize > limits.customPatternSize)
       return tooLarge;
     // Ignoring case makes a wide range of characters slow to compile.
@@ -164,7 +169,7 @@ class SpecCheck {
       return yield [path, `expected the type ${types.join(' or ')}`];
     if (node.const !== undefined && node.const !== value) yield [path, `expected ${node.const}`];
     if (node.enum && !node.enum.some((one) => one === value))
-      yield [path, `expected one of ${node.enum.slice(0, 20).map(String).join(', ')}`];
+      yield [path, `expected one of ${node.enum.slice(0, 20).map((one) => String(one).slice(0, 40)).join(', ')}`];
     if (typeof value === 'number') {
       const { exclusiveMaximum: below = Infinity, exclusiveMinimum: above = -Infinity } = node;
       yield* outOfRange(path, value, node.minimum, node.maximum, '');
