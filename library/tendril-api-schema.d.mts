@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// 6606f7a80d24fe16283d8afe91e245c3757a4a3b81932fe8f145596f99f79c70
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -23,6 +23,24 @@ export interface paths {
   "/v1/instances/{id}/metrics": {
     /** Returns an instance's response from `/metrics` on its port `metrics` */
     get: operations["getInstanceMetrics"];
+  };
+  "/v1/kinds": {
+    /**
+     * Lists all kinds
+     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
+     */
+    get: operations["listKinds"];
+  };
+  "/v1/kinds/{name}": {
+    /** Returns a kind */
+    get: operations["getKind"];
+    /**
+     * Creates or updates a kind
+     * @description A kind: the name and the JSON Schema of a custom kind of resource.
+     */
+    put: operations["putKind"];
+    /** Deletes a kind */
+    delete: operations["deleteKind"];
   };
   "/v1/namespaces": {
     /**
@@ -405,6 +423,29 @@ export interface paths {
     /** Deletes a service */
     delete: operations["deleteService"];
   };
+  "/v1/resources": {
+    /** Lists the custom kinds that the caller may see or use */
+    get: operations["listUsableKinds"];
+  };
+  "/v1/resources/{kind}": {
+    /**
+     * Lists the resources of a custom kind. Needs KIND.read
+     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
+     */
+    get: operations["listCustomResources"];
+  };
+  "/v1/resources/{kind}/{name}": {
+    /** Returns a resource of a custom kind. Needs KIND.read */
+    get: operations["getCustomResource"];
+    /** Creates or updates a resource of a custom kind. Needs KIND.write */
+    put: operations["putCustomResource"];
+    /** Deletes a resource of a custom kind. Needs KIND.write */
+    delete: operations["deleteCustomResource"];
+  };
+  "/v1/resources/{kind}/{name}/status": {
+    /** Replaces the status of a resource of a custom kind. Needs KIND.status */
+    put: operations["putCustomStatus"];
+  };
   "/v1/services/{name}/scale": {
     /** Sets the number of instances (REPLICATE in edgeIO) */
     post: operations["scaleService"];
@@ -638,7 +679,7 @@ export interface paths {
   "/v1/watch": {
     /**
      * Sends the current state, then its changes, as server-sent events
-     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event.
+     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event. Resources of a custom kind are sent only if `kind` names it, as in `kind=PriceTag`.
      */
     get: operations["watch"];
   };
@@ -4261,6 +4302,22 @@ export interface components {
         load?: number;
       };
     };
+    CustomResource: {
+      name: string;
+      labels: {
+        [key: string]: string;
+      };
+      createdAtMs: number;
+      updatedAtMs: number;
+      generation: number;
+      observedGeneration: number | null;
+      status: {
+        [key: string]: unknown;
+      } | null;
+      spec: {
+        [key: string]: unknown;
+      };
+    };
     EventView: {
       sequence: number;
       atMs: number;
@@ -4432,7 +4489,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_296228e6"];
+      error?: components["schemas"]["Shared_db134355"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4495,7 +4552,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_296228e6"];
+      error: components["schemas"]["Shared_db134355"];
     };
     CaResponse: {
       caPem: string;
@@ -4602,7 +4659,7 @@ export interface components {
       ulimits?: string[];
       priority?: boolean;
     };
-    Shared_20c0b2be: {
+    Shared_cc7f6ffa: {
       quota?: {
         /** @description an amount of CPU such as 4 or 500m */
         cpu?: number;
@@ -4613,6 +4670,9 @@ export interface components {
         instances?: number;
         tasks?: number;
         nodes?: number;
+        kinds?: {
+          [key: string]: number;
+        };
       };
       rateLimit?: {
         requestsPerSecond: number;
@@ -4628,7 +4688,7 @@ export interface components {
         imageKeys?: string[];
       };
     };
-    Shared_9dae93f1: {
+    Shared_cd643336: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4639,7 +4699,10 @@ export interface components {
       use: {
         [key: string]: number;
       };
-      spec: components["schemas"]["Shared_20c0b2be"];
+      kindUse?: {
+        [key: string]: number;
+      };
+      spec: components["schemas"]["Shared_cc7f6ffa"];
     };
     Shared_12891d77: {
       name: string;
@@ -9184,18 +9247,18 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_da58d046: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_f2a1a967: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_f15906d7: {
+    Shared_45647bdf: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
-      error?: components["schemas"]["Shared_da58d046"];
+      error?: components["schemas"]["Shared_f2a1a967"];
     };
     Shared_a09106fd: {
       kind: "Application" | "Service";
@@ -9458,8 +9521,8 @@ export interface components {
         };
       }[];
     };
-    Shared_296228e6: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_db134355: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -9581,6 +9644,142 @@ export interface operations {
       };
     };
   };
+  listKinds: {
+    parameters: {
+      query?: {
+        namespace?: string;
+        brief?: "true";
+        limit?: number;
+        after?: string;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              labels: {
+                [key: string]: string;
+              };
+              createdAtMs: number;
+              updatedAtMs: number;
+              spec: {
+                plural?: string;
+                schema: {
+                  [key: string]: unknown;
+                };
+              };
+            }[];
+            next?: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  getKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            name: string;
+            labels: {
+              [key: string]: string;
+            };
+            createdAtMs: number;
+            updatedAtMs: number;
+            spec: {
+              plural?: string;
+              schema: {
+                [key: string]: unknown;
+              };
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          apiVersion: "tendril/v1";
+          kind: "Kind";
+          metadata: {
+            name: string;
+            /** @default {} */
+            labels?: {
+              [key: string]: string;
+            };
+          };
+          spec: {
+            plural?: string;
+            schema: {
+              [key: string]: unknown;
+            };
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  deleteKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   listNamespaces: {
     parameters: {
       query?: {
@@ -9596,7 +9795,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_9dae93f1"][];
+            items: components["schemas"]["Shared_cd643336"][];
             next?: string;
           };
         };
@@ -9619,7 +9818,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9dae93f1"];
+          "application/json": components["schemas"]["Shared_cd643336"];
         };
       };
       default: {
@@ -9661,6 +9860,9 @@ export interface operations {
               instances?: number;
               tasks?: number;
               nodes?: number;
+              kinds?: {
+                [key: string]: number;
+              };
             };
             rateLimit?: {
               requestsPerSecond: number;
@@ -10088,7 +10290,7 @@ export interface operations {
             };
           };
           spec: {
-            permissions: ("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read")[];
+            permissions: (("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read") | string)[];
           };
         };
       };
@@ -12377,6 +12579,181 @@ export interface operations {
       };
     };
     requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  listUsableKinds: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              plural: string;
+            }[];
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  listCustomResources: {
+    parameters: {
+      query?: {
+        namespace?: string;
+        brief?: "true";
+        limit?: number;
+        after?: string;
+      };
+      path: {
+        kind: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: components["schemas"]["CustomResource"][];
+            next?: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  getCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["CustomResource"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          apiVersion: "tendril/v1";
+          kind: string;
+          metadata: {
+            /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+            name: string;
+            namespace?: string;
+            /** @default {} */
+            labels?: {
+              [key: string]: string;
+            };
+          };
+          /** @default {} */
+          spec?: {
+            [key: string]: unknown;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  deleteCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putCustomStatus: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          observedGeneration: number;
+          createdAtMs?: number;
+          status: {
+            [key: string]: unknown;
+          };
+        };
+      };
+    };
     responses: {
       200: {
         content: {
@@ -18886,7 +19263,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {
@@ -18936,7 +19313,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {
@@ -18966,7 +19343,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {

@@ -7,6 +7,7 @@ import { isForTests, type SourceFile, sourceFiles } from '../tidy/source-files.t
 
 /** These files parse what a person has written, where an unknown field is a typing error. */
 const READ_USER_INPUT = [
+  /^src\/features\/custom-kinds\/node\/json-schema\.ts$/,
   /\/cli\//,
   /^src\/(sim|demo|features\/compose)\//,
   /\/(os-meter\/load-file|tasks\/core\/task|update-locks\/node\/lock-routes)\.ts$/,

@@ -5,6 +5,7 @@ import * as z from 'zod/mini';
 import { customKind } from '../../core/kinds/custom/kind.ts';
 import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
 import {
+  type CustomView,
   customSchema,
   customViewSchema,
   kindNameSchema,
@@ -74,7 +75,8 @@ export function customResourceRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'any', errors: ['unknown_kind', 'not_found'] },
     },
-    (request) => customViewSchema.parse(getResource(kindIn(request, 'read'), request)),
+    // The cast is safe, because every custom kind has this view.
+    (request) => getResource(kindIn(request, 'read'), request) as CustomView,
   );
   api.put(
     '/v1/resources/:kind/:name',

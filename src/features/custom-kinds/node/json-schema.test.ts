@@ -39,7 +39,7 @@ describe('kinds/no-ignored-keyword', () => {
     expect(compileSchema({})).toMatchObject({ error: [{ field: 'spec.schema.type' }] });
   });
 
-  test('ajv accepts and refuses the same values', () => {
+  test('ajv accepts and refuses the same values', async () => {
     const scalar = fc.constantFrom(null, true, 0, 1, 1.5, 2, '', 'a', 'ab', '1', '😀');
     const keys = fc.constantFrom('a', 'b', 'c');
     const size = fc.nat(2);
@@ -75,8 +75,8 @@ describe('kinds/no-ignored-keyword', () => {
       };
     });
     const ajv = new Ajv2020({ strict: false, validateSchema: false });
-    const values = [...fc.sample(value, { numRuns: 40, seed: 1 })];
-    const verdicts = [...fc.sample(schema, { numRuns: 300, seed: 1 })].flatMap((field) => {
+    const values = await fc.sample(value, { numRuns: 40, seed: 1 });
+    const verdicts = (await fc.sample(schema, { numRuns: 300, seed: 1 })).flatMap((field) => {
       const compiled = compileSchema(withField(field));
       if (!compiled.ok) return [];
       const accepts = ajv.compile(withField(field));
@@ -108,7 +108,7 @@ describe('kinds/bounded-validation', () => {
 
   test.each([
     [{ pattern: '[ab]{900}c' }, 'a'.repeat(30_000)],
-    [{ allOf: Array(1_000).fill({ items: {} }) }, Array(10_000).fill(1)],
+    [{ allOf: Array(900).fill({ items: {} }) }, Array(10_000).fill(1)],
     [{ allOf: Array(1_000).fill({ uniqueItems: true }) }, Array.from(Array(5_000).keys())],
     [{ items: { anyOf: [...Array(1_000).fill({ const: 0 }), true] } }, Array(10_000).fill(1)],
   ])('a spec that needs too many steps is refused: %#', (field, value) => {
