@@ -35,7 +35,12 @@ function findJsonProblem(value: unknown, depth: number): string | undefined {
 
 export const kindNameSchema = z
   .string()
-  .check(z.regex(KIND_NAME_PATTERN, 'expected 2 to 40 letters and digits, such as PriceTag'));
+  .check(
+    z.regex(
+      KIND_NAME_PATTERN,
+      'expected 2 to 40 letters and digits that start with a capital, such as PriceTag',
+    ),
+  );
 
 const definitionSpecSchema = z.strictObject({
   /** For commands such as `tendril get`. Defaults to the name in lower case, with an s. */

@@ -8,12 +8,12 @@ import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 import { KIND_PERMISSION_PATTERN, type KindPermission } from '../custom/names.ts';
 
+const UNKNOWN = `expected a custom kind's permission, such as PriceTag.read, or one of ${PERMISSIONS.join(', ')}`;
+
 const permissionSchema = z.union([
   z.enum(PERMISSIONS),
   // The cast is safe, because the pattern describes the type.
-  z
-    .string()
-    .check(z.regex(KIND_PERMISSION_PATTERN, { abort: true })) as z.ZodMiniType<KindPermission>,
+  z.string().check(z.regex(KIND_PERMISSION_PATTERN, UNKNOWN)) as z.ZodMiniType<KindPermission>,
 ]);
 
 export const roleSchema = z.strictObject({

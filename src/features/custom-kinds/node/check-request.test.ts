@@ -59,6 +59,10 @@ describe('names', () => {
     expect(await apply('Kind', name, { plural, schema: ANY })).toContain('kind Tag already has');
   });
 
+  test('a misspelt permission is refused with the valid ones', () => {
+    expect(() => requestOf('Role', 'a', { permissions: ['Tag.reed'] })).toThrow('services.read');
+  });
+
   test('a resource, a role and a quota need a registered kind', async () => {
     expect(await apply('Tga', 'a', {})).toBe('unknown_kind: Tga');
     expect(await apply('Role', 'a', { permissions: ['Secret.read'] })).toBe('unknown_kind: Secret');

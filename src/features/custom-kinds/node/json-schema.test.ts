@@ -102,9 +102,12 @@ describe('kinds/bounded-validation', () => {
     expect(errorsOf({ pattern: '^(a+)+$' }, `${'a'.repeat(20_000)}!`)).toContain('must match');
   });
 
-  test.each(['a'.repeat(201), '[a-z]{1000}'.repeat(5), '\\p{L}'.repeat(40)])('a large pattern is refused', (pattern) => {
-    expect(errorsOf({ pattern })).toContain('too long or repeat too much');
-  });
+  test.each(['a'.repeat(201), '[a-z]{1000}'.repeat(5), '\\p{L}'.repeat(40)])(
+    'a large pattern is refused',
+    (pattern) => {
+      expect(errorsOf({ pattern })).toContain('too long or repeat too much');
+    },
+  );
 
   test.each([
     [{ pattern: '[ab]{900}c' }, 'a'.repeat(30_000)],

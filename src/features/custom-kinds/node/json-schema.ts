@@ -169,7 +169,13 @@ class SpecCheck {
       return yield [path, `expected the type ${types.join(' or ')}`];
     if (node.const !== undefined && node.const !== value) yield [path, `expected ${node.const}`];
     if (node.enum && !node.enum.some((one) => one === value))
-      yield [path, `expected one of ${node.enum.slice(0, 20).map((one) => String(one).slice(0, 40)).join(', ')}`];
+      yield [
+        path,
+        `expected one of ${node.enum
+          .slice(0, 20)
+          .map((one) => String(one).slice(0, 40))
+          .join(', ')}`,
+      ];
     if (typeof value === 'number') {
       const { exclusiveMaximum: below = Infinity, exclusiveMinimum: above = -Infinity } = node;
       yield* outOfRange(path, value, node.minimum, node.maximum, '');
