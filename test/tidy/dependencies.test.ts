@@ -128,6 +128,7 @@ const rules: Readonly<Record<string, Rule>> = {
     packages: [
       'zod/mini',
       'acme-client',
+      're2js',
       'age-encryption',
       'aws4',
       'commander',

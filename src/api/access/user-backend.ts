@@ -14,6 +14,7 @@ import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
 import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
 import { isDeclaring } from '../../changes/core/change.ts';
 import { ownerKeyOf } from '../../core/access/access-index.ts';
+import { permissionsOfKind } from '../../core/access/kind-permissions.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
   isAllowed,
@@ -28,7 +29,6 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
 import { definitionKind } from '../../core/kinds/custom/kind.ts';
-import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
 import { type DefinitionView, wordsOfKind } from '../../core/kinds/custom/schema.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { completePrograms } from '../../core/kinds/service/complete-programs.ts';

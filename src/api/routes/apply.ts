@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { kindOf, ResourceFile } from '../../changes/api/resource-file.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
-import { DEFINITION_KIND } from '../../core/kinds/custom/names.ts';
+import { DEFINITION_KIND } from '../../core/kinds/custom/schema.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { isCustomKind, kindNamed, kindsWith } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';

@@ -2,8 +2,8 @@
 
 import type { FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
+import { permissionsOfKind } from '../../core/access/kind-permissions.ts';
 import { customKind } from '../../core/kinds/custom/kind.ts';
-import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
 import {
   type CustomView,
   customSchema,
@@ -34,6 +34,11 @@ function kindIn(
 }
 
 export function customResourceRoutes(api: Api, context: RouteContext): void {
+  readRoutes(api, context);
+  writeRoutes(api);
+}
+
+function readRoutes(api: Api, context: RouteContext): void {
   api.get(
     '/v1/resources',
     {
@@ -78,6 +83,9 @@ export function customResourceRoutes(api: Api, context: RouteContext): void {
     // The cast is safe, because every custom kind has this view.
     (request) => getResource(kindIn(request, 'read'), request) as CustomView,
   );
+}
+
+function writeRoutes(api: Api): void {
   api.put(
     '/v1/resources/:kind/:name',
     {

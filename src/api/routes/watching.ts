@@ -1,6 +1,6 @@
 /** Events, and changes to everything else, as lists and streams. */
 
-import { permissionsOfKind } from '../../core/kinds/custom/names.ts';
+import { permissionsOfKind } from '../../core/access/kind-permissions.ts';
 import { isCustomKind, kindsWith } from '../../core/kinds/registry.ts';
 import type { EventView, ViewChange } from '../../core/model/views/views.ts';
 import { viewsOf } from '../access/listings.ts';

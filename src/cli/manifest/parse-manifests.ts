@@ -7,7 +7,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { convertForeign } from '../../core/kinds/convert-foreign.ts';
-import { DEFINITION_KIND } from '../../core/kinds/custom/names.ts';
+import { DEFINITION_KIND } from '../../core/kinds/custom/schema.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { isCustomKind, KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';

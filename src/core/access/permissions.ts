@@ -1,6 +1,6 @@
 /** The permissions that make up roles, and the built-in roles (docs/how-to/access.md). */
 
-import { isKindPermission, type KindPermission } from '../kinds/custom/names.ts';
+import { isKindPermission, type KindPermission } from './kind-permissions.ts';
 
 /** The permissions that a binding can limit to specific namespaces. */
 export const NAMESPACE_PERMISSIONS = [

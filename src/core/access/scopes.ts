@@ -3,10 +3,9 @@
  * alone, so it is the same for a record and its view, and is still known after a deletion.
  */
 
-import { levelOf, splitLevel } from '../base/ids.ts';
+import { KIND_NAME_PATTERN, levelOf, splitLevel } from '../base/ids.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
 import { splitServiceKey } from '../base/parent-key.ts';
-import { KIND_NAME_PATTERN } from '../kinds/custom/names.ts';
 import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 

@@ -76,3 +76,9 @@ export function splitLevel(text: string): { readonly name: string; readonly leve
 export function isReplicaId(text: string): boolean {
   return /^[a-z0-9]{1,32}$/.test(text);
 }
+
+/**
+ * A custom kind keeps its capital letter in permissions, events and audit records, where built-in
+ * names have none. So the name alone tells them apart, even after the kind has been deleted.
+ */
+export const KIND_NAME_PATTERN = /^[A-Z][A-Za-z0-9]{1,39}$/;

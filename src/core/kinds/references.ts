@@ -20,7 +20,7 @@ import {
 } from '../base/namespaces.ts';
 import type { Finding } from '../model/validation.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
-import { DEFINITION_KIND } from './custom/names.ts';
+import { DEFINITION_KIND } from './custom/schema.ts';
 
 /**
  * What a field refers to. A `cluster` is `TOPOLOGY/REGION/CLUSTER`, and an `output` is an object to

@@ -1,6 +1,7 @@
 /** The resource quota and the request rate limit of a namespace (docs/how-to/quotas.md). */
 
 import * as z from 'zod/mini';
+import { KIND_NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
 import {
   BYTES_PATTERN,
@@ -11,7 +12,6 @@ import {
   parseCores,
   roundBytes,
 } from '../base/quantity.ts';
-import { KIND_NAME_PATTERN } from '../kinds/custom/names.ts';
 import { quantity } from './spec/fields.ts';
 
 export const QUOTA_RESOURCES = ['cpu', 'memory', 'disk', 'instances', 'tasks', 'nodes'] as const;

@@ -2,7 +2,6 @@
 
 import type { FeatureRequest } from '../../features/requests.ts';
 import type { Result } from '../base/result.ts';
-import type { StatusUpdate } from '../kinds/custom/schema.ts';
 import type { ApplicationRequest, ReleaseChoice } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
@@ -39,10 +38,13 @@ export interface ResourceRequest {
 }
 
 /** Replaces the status of a resource of a custom kind. */
-export interface StatusRequest extends StatusUpdate {
+export interface StatusRequest {
   readonly type: 'writeStatus';
   readonly kind: string;
   readonly name: string;
+  readonly observedGeneration: number;
+  readonly createdAtMs?: number | undefined;
+  readonly status: Record<string, unknown>;
 }
 
 /** The requests that a person has sent together, with what that person has accepted. */

@@ -2,13 +2,14 @@
  * Kinds that an administrator registers at run time (constellations 4.12). `Kind` is their one
  * entry in the registry. All that a client needs to know about a custom kind follows from its name.
  */
+import { permissionsOfKind } from '../../access/kind-permissions.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import { formatLabels, type KindColumn, type ResourceKind, viewsFromRules } from '../kind.ts';
-import { DEFINITION_KIND, permissionsOfKind } from './names.ts';
 import {
   type CustomView,
   customSchema,
   customViewSchema,
+  DEFINITION_KIND,
   type DefinitionSpec,
   type DefinitionView,
   definitionSchema,

@@ -8,6 +8,7 @@
  *  - kinds/status-is-separate: Applying never changes a status, and writing a status changes
  *    nothing else.
  */
+import { permissionsOfKind } from '../../access/kind-permissions.ts';
 import { scopeOfName } from '../../access/scopes.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -22,8 +23,7 @@ import { quotaOf, resourcesIn } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
 import { KindRecords } from '../records.ts';
 import type { RoleSpec } from '../role/schema.ts';
-import { DEFINITION_KIND, permissionsOfKind } from './names.ts';
-import { type DefinitionSpec, wordsOfKind } from './schema.ts';
+import { DEFINITION_KIND, type DefinitionSpec, wordsOfKind } from './schema.ts';
 
 const definitions = new KindRecords(DEFINITION_KIND, limits.customKinds);
 

@@ -1,11 +1,14 @@
 /** A Kind, which registers a custom kind, and the resources of such a kind. */
 import * as z from 'zod/mini';
+import { KIND_NAME_PATTERN } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { jsonSizeOf } from '../../model/messages/json-size.ts';
 import { metadataSchema } from '../../model/names.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
-import { DEFINITION_KIND, KIND_NAME_PATTERN } from './names.ts';
+
+/** The kind whose resources register custom kinds. */
+export const DEFINITION_KIND = 'Kind';
 
 const jsonObjectSchema = z.record(z.string(), z.unknown());
 
@@ -101,4 +104,3 @@ export const statusUpdateSchema = z.strictObject({
   createdAtMs: z.optional(z.number()),
   status: boundedJson(limits.customStatusBytes),
 });
-export type StatusUpdate = z.output<typeof statusUpdateSchema>;

@@ -16,7 +16,7 @@ import { storedObjects } from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess, servicesIn } from '../../quotas/namespace-use.ts';
-import { DEFINITION_KIND } from '../custom/names.ts';
+import { DEFINITION_KIND } from '../custom/schema.ts';
 import type { ResourceRules } from '../kind.ts';
 import { KindRecords } from '../records.ts';
 import { namespacedKinds } from '../references.ts';

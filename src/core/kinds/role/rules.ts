@@ -1,11 +1,12 @@
 /** Applies and deletes roles. The built-in roles have no record. */
 
+import { isKindPermission, kindOfPermission } from '../../access/kind-permissions.ts';
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
 import { bindingsIn } from '../../orchestrator/access/access-state.ts';
 import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { roleRecords } from '../access-records.ts';
-import { DEFINITION_KIND, isKindPermission, kindOfPermission } from '../custom/names.ts';
+import { DEFINITION_KIND } from '../custom/schema.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { RoleSpec } from './schema.ts';
 

@@ -1,12 +1,12 @@
 /** A Role: a named list of permissions. */
 
 import * as z from 'zod/mini';
+import { KIND_PERMISSION_PATTERN, type KindPermission } from '../../access/kind-permissions.ts';
 import { PERMISSIONS } from '../../access/permissions.ts';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
-import { KIND_PERMISSION_PATTERN, type KindPermission } from '../custom/names.ts';
 
 const UNKNOWN = `expected a custom kind's permission, such as PriceTag.read, or one of ${PERMISSIONS.join(', ')}`;
 

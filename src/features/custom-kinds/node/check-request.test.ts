@@ -137,7 +137,7 @@ describe('kinds/resources-match-schema', () => {
 test('kinds/replay-validates-nothing: what another validator has accepted is stored', async () => {
   const accepted = async (request: ClientRequest, spec: object) => {
     const checked = await check(request);
-    return send({ ...must(checked.ok ? checked.value : null, 'a request'), ...{ spec } });
+    return checked.ok && checked.value.type === 'applyResource' && send({ ...checked.value, spec });
   };
   const schema = { ...WITH_PRICE, newKeyword: true };
   expect(await accepted(requestOf('Kind', 'Tag', { schema: ANY }), { schema })).toBe('changed');

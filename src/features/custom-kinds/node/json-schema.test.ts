@@ -65,8 +65,12 @@ describe('kinds/no-ignored-keyword', () => {
         ),
       };
       const inner = {
-        ...{ allOf: several, anyOf: several, oneOf: several, items: tie('schema') },
-        ...{ properties: fieldsOf('schema'), additionalProperties: tie('schema') },
+        allOf: several,
+        anyOf: several,
+        oneOf: several,
+        items: tie('schema'),
+        properties: fieldsOf('schema'),
+        additionalProperties: tie('schema'),
       };
       const list = fc.array(tie('value'), { maxLength: 3 });
       return {

@@ -1,6 +1,7 @@
 /** Custom kinds on a replica. The validator is loaded for the first request that needs it. */
+
 import { ok } from '../../../core/base/result.ts';
-import { DEFINITION_KIND } from '../../../core/kinds/custom/names.ts';
+import { DEFINITION_KIND } from '../../../core/kinds/custom/schema.ts';
 import { isCustomKind } from '../../../core/kinds/registry.ts';
 import type { RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';

@@ -1,13 +1,4 @@
-/** The names of custom kinds, and of the permissions for their resources. */
-
-/** The kind whose resources register custom kinds. */
-export const DEFINITION_KIND = 'Kind';
-
-/**
- * A custom kind keeps its capital letter in permissions, events and audit records, where built-in
- * names have none. So the name alone tells them apart, even after the kind has been deleted.
- */
-export const KIND_NAME_PATTERN = /^[A-Z][A-Za-z0-9]{1,39}$/;
+/** The permissions for the resources of one custom kind. */
 
 export const KIND_PERMISSION_PATTERN = /^[A-Z][A-Za-z0-9]{1,39}\.(?:read|write|status)$/;
 export type KindPermission = `${Capitalize<string>}.${'read' | 'write' | 'status'}`;
