@@ -14,9 +14,11 @@ import { answerOf, NOT_TRIED } from '../../changes/core/apply-change.ts';
 import type { ChangeQuery, PreviewedChange } from '../../changes/core/change.ts';
 import { isDeclaring } from '../../changes/core/change.ts';
 import { ownerKeyOf } from '../../core/access/access-index.ts';
+import { permissionsOfKind } from '../../core/access/kind-permissions.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
   isAllowed,
+  isAllowedSomewhere,
   limitedRightsOf,
   type Principal,
   type Scope,
@@ -26,6 +28,8 @@ import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/s
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
+import { definitionKind } from '../../core/kinds/custom/kind.ts';
+import { type DefinitionView, wordsOfKind } from '../../core/kinds/custom/schema.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { completePrograms } from '../../core/kinds/service/complete-programs.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
@@ -192,6 +196,24 @@ export class UserBackend implements Omit<Backend, Internal> {
       kind.singular,
       visibleResource(this.principal, kind, view),
     );
+  }
+
+  /** The custom kinds that the user may read, or for which the user has a permission. */
+  customKinds() {
+    const isVisible = ({ name }: DefinitionView) =>
+      [definitionKind.permissions.read, ...Object.values(permissionsOfKind(name))].some((one) =>
+        isAllowedSomewhere(this.principal, one),
+      );
+    // The cast is safe, because these are the views of this kind.
+    return (this.#backend.resources(definitionKind) as DefinitionView[])
+      .filter(isVisible)
+      .map(({ name, spec }) => ({ name, plural: wordsOfKind(name, spec)[1] }));
+  }
+
+  /** Throws unless the user has the permission somewhere, and then unless the kind exists. */
+  requireCustomKind(kind: string, permission: Permission): void {
+    if (!isAllowedSomewhere(this.principal, permission)) this.require(permission);
+    if (!this.#backend.resource(definitionKind, kind)) throw new CodedError('unknown_kind', kind);
   }
 
   /** Lets features complete a manifest. Call it before the manifest becomes a request. */

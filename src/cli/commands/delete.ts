@@ -1,7 +1,7 @@
 /** `tendril delete KIND NAME... | -f FILE` */
 
 import type { Command } from 'commander';
-import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
+import { isCustomKind, kindsWith, KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
@@ -123,8 +123,9 @@ async function referencesOf(
   files: readonly string[] | undefined,
 ): Promise<readonly DeletedResource[]> {
   if (files === undefined) {
-    checkDeletable(kind?.split('/')[0]);
     const words = kind && (await withKind(shell, called, [kind, ...names]));
+    // A custom kind may have a name that other tools use for nodes or instances.
+    if (!isCustomKind(words?.[0]?.split('/')[0] ?? '')) checkDeletable(kind?.split('/')[0]);
     // An application may have the same name, so a bare name never deletes a service.
     if (names.length === 0 && words && words[0] === 'service' && words[1] !== undefined)
       throw new CodedError('invalid_request', `write the kind too: delete service ${kind}`);
@@ -145,7 +146,7 @@ async function referencesOf(
   const { manifestsOf } = await import('../manifest/command-manifests.ts');
   const manifests = await manifestsOf(shell, called, files);
   // Delete in reverse order, so that a resource is deleted after those that use it.
-  const kinds = RESOURCE_KINDS.toReversed();
+  const kinds = kindsWith(manifests.map(({ resource }) => resource.kind)).toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>
     manifests.flatMap(({ resource: { kind, metadata } }) =>
       kind === written ? { kind: singular, name: metadata.name } : [],
@@ -222,7 +223,9 @@ async function deleteOne(
     shell.stdout.write(`${kind}/${shown} deleted${remark === null ? '' : `, ${remark}`}\n`);
     if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, owners);
   } catch (error) {
-    if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;
+    const isGone =
+      error instanceof CodedError && ['not_found', 'unknown_kind'].includes(error.code);
+    if (!(ignoreNotFound && isGone)) throw error;
   }
 }
 

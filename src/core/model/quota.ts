@@ -1,5 +1,7 @@
 /** The resource quota and the request rate limit of a namespace (docs/how-to/namespaces.md). */
 import * as z from 'zod/mini';
+import { KIND_NAME_PATTERN } from '../base/ids.ts';
+import { limits } from '../base/limits/limits.ts';
 import {
   BYTES_PATTERN,
   CORES_PATTERN,
@@ -28,6 +30,14 @@ export const quotaSchema = z.strictObject({
   tasks: z.optional(count),
   /** The number of pool nodes in the namespace's topologies. */
   nodes: z.optional(count),
+  /** The number of resources of each custom kind. */
+  kinds: z.optional(
+    z
+      .record(z.string().check(z.regex(KIND_NAME_PATTERN, 'expected a custom kind')), count)
+      .check(
+        z.refine((all) => Object.keys(all).length <= limits.customKinds, 'has too many kinds'),
+      ),
+  ),
 });
 export type Quota = z.output<typeof quotaSchema>;
 

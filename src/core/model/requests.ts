@@ -33,6 +33,18 @@ export interface ResourceRequest {
   readonly folderBytes?: number | undefined;
   /** For a GitSource: the token that it must not outlive. */
   readonly tokenId?: string | undefined;
+  /** For a Kind or a custom resource: a digest of the state that the leader validated it with. */
+  readonly checkedAgainst?: string | undefined;
+}
+
+/** Replaces the status of a resource of a custom kind. */
+export interface StatusRequest {
+  readonly type: 'writeStatus';
+  readonly kind: string;
+  readonly name: string;
+  readonly observedGeneration: number;
+  readonly createdAtMs?: number | undefined;
+  readonly status: Record<string, unknown>;
 }
 
 /** The requests that a person has sent together, with what that person has accepted. */
@@ -73,6 +85,7 @@ export type ClientRequest =
   | ApplicationRequest
   | ServiceRequest
   | ResourceRequest
+  | StatusRequest
   /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
   | ({ readonly type: 'recordAction'; readonly origin?: PendingAction['origin'] } & RecordedAction)
   /** Stops all instances and deletes the service. */
