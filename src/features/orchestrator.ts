@@ -9,6 +9,7 @@ import type { StoreSites } from '../services/sites/core/site-store.ts';
 import type { AdvanceRollout } from '../services/waves/core/controller.ts';
 import { waves } from '../services/waves/core/controller.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
+import type { ExpireObjects } from './artifacts/core/expiry.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
 import { certificates, type UpdateHosts } from './certificates/core/feature.ts';
@@ -46,6 +47,7 @@ interface FeatureTypes {
 export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
+  | ExpireObjects
   | AdvanceRollout
   | MaintenanceCommand
   | InheritRevocations

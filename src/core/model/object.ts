@@ -1,10 +1,12 @@
 /** Objects: named, mutable values whose contents are stored as blobs (ADR 0030). */
 import * as z from 'zod/mini';
+import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
 import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.ts';
 import { sharedWithSchema } from './names.ts';
 import { blobBytesSchema, hashSchema } from './spec/artifact.ts';
+import { quantity } from './spec/fields.ts';
 
 /**
  * Matches the optional namespace prefix of an object key, such as `shop:` (see `namespaceOfKey`).
@@ -58,6 +60,15 @@ export function isAllowed(uses: readonly ObjectUse[], key: string, write: boolea
   return uses.some((use) => (use.write || !write) && matchesPattern(use.keys, key));
 }
 
+/** An object's time to live. */
+export const ttlSchema = quantity(
+  parseDurationMs,
+  DURATION_PATTERN,
+  'a duration from 1s to 3650d, such as 90s, 12h or 30d',
+  1_000,
+  3_650 * 86_400_000,
+);
+
 export const objectValueSchema = z.strictObject({
   key: objectKeySchema,
   sha256: hashSchema,
@@ -66,6 +77,11 @@ export const objectValueSchema = z.strictObject({
   ifVersion: z.optional(z.int().check(z.minimum(0))),
   /** The other namespaces that may read the object. If omitted, the current list is kept. */
   sharedWith: z.optional(sharedWithSchema),
+  /**
+   * The object is deleted this long after the write. If omitted, it does not expire, except that a
+   * write with `sharedWith` and the same contents keeps the current expiry.
+   */
+  ttl: z.optional(ttlSchema),
 });
 export type ObjectValue = z.output<typeof objectValueSchema>;
 
@@ -80,6 +96,10 @@ export const objectViewSchema = z.strictObject({
   sharedWith: z.optional(z.array(z.string())),
   /** For an object of the parent: when it was read from the parent. */
   readAtMs: z.optional(z.number()),
+  /** The time to live, counted from `updatedAtMs`. */
+  ttlMs: z.optional(z.number()),
+  /** In a response: the time that is left. Unlike a date, it holds for a reader with any clock. */
+  expiresInMs: z.optional(z.number()),
 });
 export type ObjectView = z.output<typeof objectViewSchema>;
 

@@ -104,7 +104,7 @@ export class LocalNode implements Subsystem {
     const endpoint = () => ({ urls: urls(), identity: identity.node });
     const role = { type: 'replica', driver, events, features: this.#components.features } as const;
     const features = new NodeFeatures(
-      { clock, logger, keyPem, request, endpoint, role },
+      { clock, logger, loop, keyPem, request, endpoint, role },
       NODE_FEATURES,
       this.#init,
     );

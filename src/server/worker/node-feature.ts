@@ -1,6 +1,7 @@
 /** What a feature runs on a node (`src/features/node.ts`), whether in a worker or in a replica. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { createWasmRuntime } from '../../adapters/native/module-runtimes.ts';
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
@@ -28,6 +29,7 @@ export interface NodeFeature<Hooks extends NodeHooks = NodeHooks> {
 }
 
 export interface NodeFeatureComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The private key of this node. */

@@ -42,12 +42,12 @@ export async function runWorker(
   components: NodeComponents & { readonly membership: ParentMembership },
   settings: NodeSettings,
 ): Promise<Omit<NodeParts, 'api'>> {
-  const { clock, logger, membership } = components;
+  const { clock, logger, loop, membership } = components;
   const { endpoint, request } = membership;
   const keyPem = () => membership.identity.keyPem;
   const link = membership.openLink();
   const features = new NodeFeatures(
-    { clock, logger, keyPem, request, endpoint, role: { type: 'worker', membership } },
+    { clock, logger, loop, keyPem, request, endpoint, role: { type: 'worker', membership } },
     NODE_FEATURES,
     settings,
   );

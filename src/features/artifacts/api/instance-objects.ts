@@ -13,8 +13,9 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
 import type { ArtifactRouteComponents, BlobService } from './components.ts';
-import { OBJECTS_PAGE } from './objects.ts';
+import { checkExpiry, OBJECTS_PAGE } from './objects.ts';
 import {
+  childObjectQuerySchema,
   instanceObjectBodySchema,
   instanceObjectParamsSchema,
   objectsQuerySchema,
@@ -135,11 +136,12 @@ function readRoutes(api: Api, access: ObjectAccess, { objectsOf }: ArtifactRoute
         summary: 'Returns the version, the size and the hash of such an object',
         tags,
         params: instanceObjectParamsSchema,
+        querystring: childObjectQuerySchema,
         response: { 200: objectViewSchema },
       },
       config: { access: 'certificate', errors: [...errors, 'unavailable'] },
     },
-    (request) => access.read(request),
+    async (request) => checkExpiry(await access.read(request), request.query),
   );
 }
 

@@ -10,6 +10,7 @@ import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts
 import type { RequestOutcome } from '../../../core/model/requests.ts';
 import type { ArtifactRouteComponents } from './components.ts';
 import {
+  childObjectQuerySchema,
   deleteObjectsQuerySchema,
   objectParamsSchema,
   objectsQuerySchema,
@@ -133,6 +134,7 @@ function childRoute(
           "Returns an object's version, size and hash to a cluster whose workloads use it, or if it is shared with sites",
         tags,
         params: objectParamsSchema,
+        querystring: childObjectQuerySchema,
         response: { 200: objectViewSchema },
       },
       config: {
@@ -144,9 +146,25 @@ function childRoute(
       const { key } = request.params;
       const object = objectsOf(request.backend).get(key) ?? (await blobs.parentObject(key));
       const { name } = authenticatedPeer(request, admission);
-      if (object && blobs.childReads.allowObject(name, object)) return object;
+      if (object && blobs.childReads.allowObject(name, object))
+        return checkExpiry(object, request.query);
       throw new CodedError('not_found', `object ${key}`);
     },
+  );
+}
+
+/**
+ * A child of an earlier version would keep its copy forever, so it gets no object that expires.
+ * `not_found` also makes it remove its copy of an earlier version of the object.
+ */
+export function checkExpiry(
+  object: ObjectView,
+  { expires }: { readonly expires?: string | undefined },
+): ObjectView {
+  if (expires || object.expiresInMs === undefined) return object;
+  throw new CodedError(
+    'not_found',
+    `object ${object.key} has a time to live; upgrade this machine to read it`,
   );
 }
 

@@ -50,6 +50,8 @@ export const objectsQuerySchema = z.strictObject({
 });
 export const deleteObjectsQuerySchema = z.strictObject({ pattern: keyPatternSchema });
 export const objectParamsSchema = z.strictObject({ key: objectKeySchema });
+/** A child sets `expires` to say that it enforces the time to live of its copies. */
+export const childObjectQuerySchema = z.object({ expires: z.optional(z.literal('true')) });
 export const instanceObjectParamsSchema = z.strictObject({
   ...instanceParamsSchema.shape,
   ...objectParamsSchema.shape,

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { describeSharing, fullNameIn } from '../../../cli/namespaces.ts';
@@ -16,6 +16,7 @@ import type { Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { ttlSchema } from '../../../core/model/object.ts';
 import { withoutFolders } from '../../../core/model/spec/artifact.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import type { ArtifactView } from '../core/kind/schema.ts';
@@ -51,16 +52,18 @@ function registerSet(group: Command, shell: Shell): void {
       '--if-version <n>',
       'only if the object currently has this version; 0: only if it does not exist',
       wholeNumber,
-    );
+    )
+    .option('--ttl <duration>', 'delete the object and its copies after this time', ttlOption);
   addExamples(
     set,
     'tendril object set models/latest ./weights.bin',
     'tendril object set models/latest ./weights.bin --if-version 7',
+    'tendril object set offers/today ./offers.json --ttl 12h',
   ).action(
     (
       written: string,
       path: string,
-      { ifVersion }: { readonly ifVersion?: number },
+      { ifVersion, ttl }: { readonly ifVersion?: number; readonly ttl?: number },
       called: Command,
     ) =>
       withObjects(shell, called, async ({ blobs, objects, transport }) => {
@@ -74,11 +77,17 @@ function registerSet(group: Command, shell: Shell): void {
             `${path} is a folder, but an object must be a single file`,
           );
         const { bytes, sha256 } = blob;
-        const name = () => objects.set([{ key, sha256, bytes, ifVersion }]);
+        const name = () => objects.set([{ key, sha256, bytes, ifVersion, ttl }]);
         const { effect } = await sendContents(blobs, shell, origins, name);
         shell.stdout.write(`${key} ${effect}\n`);
       }),
   );
+}
+
+function ttlOption(text: string): number {
+  const ttl = ttlSchema.safeParse(text);
+  if (ttl.success) return ttl.data;
+  throw new InvalidArgumentError('Expected a duration from 1s to 3650d, for example 90s or 12h.');
 }
 
 function registerGet(group: Command, shell: Shell): void {
@@ -91,15 +100,16 @@ function registerGet(group: Command, shell: Shell): void {
     (written: string, path: string, _flags: unknown, called: Command) =>
       withObjects(shell, called, async ({ blobs, objects, transport }) => {
         const key = fullKey(written, transport.namespace);
-        const { bytes, readAtMs, sha256, version } = await objects.get(key);
+        const { bytes, expiresInMs, readAtMs, sha256, version } = await objects.get(key);
         const blob = { sha256, bytes, folder: false };
         const isPiped = path === '-';
         if (isPiped) await pipeline(blobs.read(blob, 0), shell.stdout, { end: false });
         else await fetchContents(blobs, blob, resolve(shell.cwd, path));
         const readAt =
           readAtMs === undefined ? '' : ` (${formatAge(shell.nowMs() - readAtMs)} ago)`;
+        const expiry = expiresInMs === undefined ? '' : ` and expires in ${formatAge(expiresInMs)}`;
         const output = isPiped ? shell.stderr : shell.stdout;
-        output.write(`${key} has version ${version}${readAt}\n`);
+        output.write(`${key} has version ${version}${readAt}${expiry}\n`);
       }),
   );
 }
@@ -113,14 +123,25 @@ function registerList(group: Command, shell: Shell): void {
       withObjects(shell, called, async ({ objects, transport }) => {
         const items = await objects.list(fullKey(pattern, transport.namespace));
         const isAnyShared = items.some(({ sharedWith }) => sharedWith !== undefined);
-        const head = ['KEY', 'VERSION', 'SIZE', 'CHANGED', ...(isAnyShared ? ['SHARED WITH'] : [])];
-        const rows = items.map(({ bytes, key, sharedWith = [], updatedAtMs, version }) => [
-          relativeKey(key, transport.namespace),
-          String(version),
-          readableBytes(bytes),
-          formatAge(shell.nowMs() - updatedAtMs),
-          ...(isAnyShared ? [sharedWith.join(',')] : []),
-        ]);
+        const isAnyExpiring = items.some(({ expiresInMs }) => expiresInMs !== undefined);
+        const head = [
+          'KEY',
+          'VERSION',
+          'SIZE',
+          'CHANGED',
+          ...(isAnyExpiring ? ['EXPIRES IN'] : []),
+          ...(isAnyShared ? ['SHARED WITH'] : []),
+        ];
+        const rows = items.map(
+          ({ bytes, expiresInMs, key, sharedWith = [], updatedAtMs, version }) => [
+            relativeKey(key, transport.namespace),
+            String(version),
+            readableBytes(bytes),
+            formatAge(shell.nowMs() - updatedAtMs),
+            ...(isAnyExpiring ? [expiresInMs === undefined ? '-' : formatAge(expiresInMs)] : []),
+            ...(isAnyShared ? [sharedWith.join(',')] : []),
+          ],
+        );
         if (output === 'json') shell.stdout.write(formatJson({ items }));
         else if (rows.length === 0) shell.stderr.write('There are no objects.\n');
         else shell.stdout.write(formatTable({ head, rows }, lineWidthOf(shell)));
@@ -179,7 +200,9 @@ function registerSnapshot(group: Command, shell: Shell): void {
         const { blobs, objects, transport } = clientsOf(client);
         const name = fullNameIn(client, 'artifact', written);
         const items = await objects.list(fullKey(pattern, transport.namespace));
-        const files = items.map(({ bytes, key, sha256 }) => ({
+        // A snapshot would keep their bytes, and a restore would bring them back for good.
+        const lasting = items.filter(({ ttlMs }) => ttlMs === undefined);
+        const files = lasting.map(({ bytes, key, sha256 }) => ({
           path: shortKey(key),
           sha256,
           bytes,
@@ -187,6 +210,8 @@ function registerSnapshot(group: Command, shell: Shell): void {
         const origin = folderOrigin(files);
         await sendContents(blobs, shell, [origin], () => blobs.name(name, origin.blob));
         shell.stdout.write(`artifact/${name} has ${files.length} objects\n`);
+        if (lasting.length < items.length)
+          shell.stderr.write(`skipped ${items.length - lasting.length} with a time to live\n`);
       }),
   );
 }

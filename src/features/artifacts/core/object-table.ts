@@ -8,6 +8,8 @@
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { matchesPattern, type ObjectValue, type ObjectView } from '../../../core/model/object.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
+import { artifactLimits } from './limits.ts';
+import { remember } from './remember.ts';
 
 interface StoredObjects {
   readonly lastVersion: number;
@@ -21,6 +23,10 @@ export class ObjectTable implements StatePart {
   readonly #bytes = new Map<string, number>();
   /** For the outputs of tasks: the path of the site that has produced the object. */
   readonly #writers = new Map<string, string>();
+  /** The objects that have a time to live. */
+  readonly #expiring = new Map<string, ObjectView>();
+  /** See `takeExpiringHashes`. Not part of the replicated state. */
+  readonly #expiringHashes = new Map<string, true>();
   #lastVersion = 0;
 
   get size(): number {
@@ -29,6 +35,23 @@ export class ObjectTable implements StatePart {
 
   get(key: string): ObjectView | undefined {
     return this.#objects.get(key);
+  }
+
+  /** Like `get`, for a log entry: an object that has expired by the entry's time is left out. */
+  getAt(key: string, atMs: number): ObjectView | undefined {
+    const object = this.get(key);
+    return object && atMs < object.updatedAtMs + (object.ttlMs ?? Infinity) ? object : undefined;
+  }
+
+  expiring(): Iterable<ObjectView> {
+    return this.#expiring.values();
+  }
+
+  /** The contents that objects with a time to live have had since the last call. */
+  takeExpiringHashes(): string[] {
+    const hashes = [...this.#expiringHashes.keys()];
+    this.#expiringHashes.clear();
+    return hashes;
   }
 
   all(): Iterable<ObjectView> {
@@ -58,13 +81,30 @@ export class ObjectTable implements StatePart {
   }
 
   set(
-    { bytes, key, sha256, sharedWith = this.get(key)?.sharedWith }: ObjectValue,
+    { bytes, key, sha256, sharedWith = this.get(key)?.sharedWith, ttl }: ObjectValue,
     updatedAtMs: number,
   ): void {
     this.#lastVersion += 1;
+    const object: ObjectView = { key, sha256, bytes, version: this.#lastVersion, updatedAtMs };
+    if (sharedWith?.length) object.sharedWith = sharedWith;
+    if (ttl !== undefined) object.ttlMs = ttl;
+    this.#put(object);
+  }
+
+  /** Whether setting the value would change nothing. A time to live always starts anew. */
+  has({ key, sha256, ttl }: ObjectValue): boolean {
+    const present = this.get(key);
+    return present?.sha256 === sha256 && present.ttlMs === undefined && ttl === undefined;
+  }
+
+  #put(object: ObjectView): void {
+    const { bytes, key, sha256, ttlMs } = object;
     this.#count(key, bytes);
-    const object = { key, sha256, bytes, version: this.#lastVersion, updatedAtMs };
-    this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
+    this.#objects.set(key, object);
+    this.#expiring.delete(key);
+    if (ttlMs === undefined) return;
+    this.#expiring.set(key, object);
+    remember(this.#expiringHashes, sha256, true, artifactLimits.knownBlobs);
   }
 
   writerOf(key: string): string | undefined {
@@ -82,6 +122,7 @@ export class ObjectTable implements StatePart {
   delete(key: string): void {
     this.#count(key, 0);
     this.#objects.delete(key);
+    this.#expiring.delete(key);
     this.#writers.delete(key);
   }
 
@@ -103,13 +144,11 @@ export class ObjectTable implements StatePart {
 
   restore(stored: StoredObjects = new ObjectTable().toJSON()): void {
     this.#objects.clear();
+    this.#expiring.clear();
     this.#bytes.clear();
     this.#writers.clear();
     for (const [key, site] of stored.writers ?? []) this.#writers.set(key, site);
     this.#lastVersion = stored.lastVersion;
-    for (const object of stored.objects) {
-      this.#count(object.key, object.bytes);
-      this.#objects.set(object.key, object);
-    }
+    for (const object of stored.objects) this.#put(object);
   }
 }

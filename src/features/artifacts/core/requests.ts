@@ -16,7 +16,7 @@ export type ObjectRequest =
 
 export const OBJECT_REQUESTS: RequestDefinitions<ObjectRequest> = {
   setObjects: {
-    since: 1,
+    since: ({ objects }) => (objects.some(({ ttl }) => ttl !== undefined) ? 2 : 1),
     isFrequent: true,
     needs: ({ objects }) => objects.map(({ key }) => ['objects.write', scopeOfObject(key)]),
     audit: ({ objects }) => ({

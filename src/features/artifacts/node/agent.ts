@@ -2,9 +2,12 @@
 
 import { join, relative } from 'node:path';
 import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
+import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
 import type { ArtifactFiles } from './artifact-files.ts';
 import { ArtifactLoader } from './artifact-loader.ts';
+import { ExpiryProbe } from './expiry/expiry-probe.ts';
 import { ObjectCopies } from './object-copies.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 
@@ -13,7 +16,7 @@ interface ArtifactNodeHooks extends NodeHooks {
 }
 
 export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
-  create({ clock, logger, request, role }, { machine }) {
+  create({ clock, logger, loop, request, role }, { machine }) {
     const loader = new ArtifactLoader(async (users) => {
       if (role.type === 'replica') {
         const { artifactsOnReplica } = await import('./replica.ts');
@@ -22,12 +25,38 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
       const { openNodeArtifacts } = await import('./node-artifacts.ts');
       return openNodeArtifacts({ ...users, clock, membership: role.membership }, machine.directory);
     });
+    const expiry = new ExpiryProbe(
+      {
+        loop,
+        removeCopies: (): Promise<number> => copies.removeExpired(),
+        removeBytes: async () => (await loader.opened()).cache.removeExpired(),
+      },
+      machine.directory,
+    );
     const copies = new ObjectCopies(
-      { clock, logger, has: (blob) => loader.has(blob) },
+      {
+        clock,
+        logger,
+        has: (blob) => loader.has(blob),
+        onExpiring: async (hash, inMs) => {
+          expiry.wake(inMs);
+          await (await loader.opened()).markExpiring(hash);
+        },
+      },
       join(machine.directory, 'program-objects'),
     );
+    // Bytes may be removed only once it is known which of them the node's instances use.
+    const restored: BlobReference[] = [];
+    const expiryHook: InstanceHook = {
+      restore({ assigned }) {
+        restored.push(...assigned.flatMap(({ spec }) => spec?.blobs ?? []));
+        loader.spare(() => [...restored, ...copies.values().map(blobOf)]);
+        expiry.start();
+      },
+    };
     return {
       loader,
+      stop: async () => expiry.stop(),
       agentCreated() {
         // The replica shares the node's blobs, and may evict some before any instance starts.
         if (role.type === 'replica') void loader.opened();
@@ -45,7 +74,7 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
             return new ObjectServer({ clock, contents, copies, logger, request, routes }, uploads);
           },
         };
-        return [loader.createHook(assignments), new ObjectSockets(support, loader)];
+        return [loader.createHook(assignments), new ObjectSockets(support, loader), expiryHook];
       },
       loadCallHandlers: async () =>
         (await import('./call-handlers.ts')).createArtifactHandlers(loader),

@@ -31,6 +31,8 @@ import {
 import { FileBlobStore } from './blob-store/blob-store.ts';
 import { FileUploadJournal } from './blob-store/upload-journal.ts';
 import { deltaModules } from './deltas/delta-modules.ts';
+import { ExpiringBlobs } from './expiry/expiring-blobs.ts';
+import { EXPIRING_FOLDER } from './expiry/expiry-probe.ts';
 import { KnownPackages } from './known-packages.ts';
 
 /** The parent as a source of blobs. */
@@ -55,6 +57,7 @@ type PlacedFiles = Omit<PlacedArtifact, 'path'>;
 
 export class ArtifactFiles implements ArtifactPlacer {
   readonly cache: BlobCache;
+  readonly expiring: ExpiringBlobs;
   readonly packages: KnownPackages;
   readonly #store: FileBlobStore;
   readonly #placing = new Map<string, Promise<PlacedFiles>>();
@@ -63,10 +66,12 @@ export class ArtifactFiles implements ArtifactPlacer {
   constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
     this.#store = new FileBlobStore(join(directory, 'blobs'));
     this.packages = new KnownPackages(join(directory, 'known-packages'));
+    this.expiring = new ExpiringBlobs(components.clock, join(directory, EXPIRING_FOLDER));
     const packages = () => this.packages.hashes;
     this.cache = new BlobCache({
       ...components,
       packages,
+      expiring: this.expiring,
       journal: new FileUploadJournal(join(directory, 'recent-uploads')),
       deltas: deltaModules,
       store: this.#store,
@@ -104,6 +109,12 @@ export class ArtifactFiles implements ArtifactPlacer {
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     if (await this.cache.has(blob)) return this.cache.read(blob, from);
     throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
+  }
+
+  /** Notes that the blob is the contents of an object with a time to live. */
+  markExpiring(hash: string): Promise<void> {
+    this.expiring.mark(hash);
+    return this.expiring.save();
   }
 
   /** The path of a complete blob. */

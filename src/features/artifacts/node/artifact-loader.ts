@@ -34,6 +34,7 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   readonly #open: OpenArtifacts<Placer>;
   readonly #retained: (() => Iterable<BlobReference>)[] = [];
   #removeUnpacked: BlobUsers['removeUnpacked'];
+  #cached: NonNullable<BlobUsers['cached']> = () => null;
   #placer: Promise<Placer> | null = null;
 
   constructor(open: OpenArtifacts<Placer>) {
@@ -55,6 +56,11 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   /** Before each eviction, `blobs` is asked for blobs that must stay. */
   retain(blobs: () => Iterable<BlobReference>): void {
     this.#retained.push(blobs);
+  }
+
+  /** See `BlobUsers.cached`. */
+  spare(cached: () => readonly BlobReference[]): void {
+    this.#cached = cached;
   }
 
   /** See `BlobUsers.removeUnpacked`. */
@@ -90,6 +96,7 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   opened(): Promise<Placer> {
     this.#placer ??= this.#open({
       used: () => this.#used(),
+      cached: () => this.#cached(),
       removeUnpacked: async () => this.#removeUnpacked?.(),
     });
     return this.#placer;

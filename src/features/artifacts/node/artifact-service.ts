@@ -18,6 +18,7 @@ import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import {
   type BlobReference,
+  blobOf,
   diskBytesOfFolder,
   type FolderFile,
 } from '../../../core/model/spec/artifact.ts';
@@ -33,6 +34,7 @@ import type { ReplicatedGroup } from '../../../server/replica/replicated-group.t
 import type { Subsystem } from '../../../server/subsystem.ts';
 import type { BlobService } from '../api/components.ts';
 import type { DeltaRequest } from '../core/delta-request.ts';
+import { ObjectTable } from '../core/object-table.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, createParentSource } from './artifact-files.ts';
@@ -41,6 +43,7 @@ import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import type { BlobUsers } from './blob-space.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
+import { ExpiryProbe } from './expiry/expiry-probe.ts';
 import { ObjectCopies, parentOfflineError } from './object-copies.ts';
 
 /**
@@ -51,12 +54,14 @@ const CHECK_DELAY_MS = 1_000;
 const RETRY_MS = 10_000;
 /** A site has to find a truncated file while it can still reach its parent. */
 const SIZE_CHECK_MS = 3_600_000;
+/** How long a restarted follower gets to apply its log before it trusts that a blob is unused. */
+const CATCH_UP_MS = 10_000;
 
 export interface ArtifactServiceComponents extends ChildDialer {
   readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
+  readonly core: Pick<Orchestrator, 'isInformed' | 'leads' | 'state' | 'viaOf'>;
   readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'membership' | 'otherVoters' | 'replicaNamed'>;
   readonly events: ReplicaEvents;
   readonly driver: Pick<OrchestratorDriver, 'parentConnected'>;
@@ -78,12 +83,14 @@ export class ArtifactService implements Subsystem, BlobService {
   readonly #retained: (() => readonly BlobReference[])[] = [];
   /** The last copies of objects that clients of this cluster have read. */
   readonly #parentObjects: ObjectCopies;
+  readonly #expiry: ExpiryProbe;
+  #informedSinceMs = Number.POSITIVE_INFINITY;
   #probe: ProbeHandle | undefined;
   #sizesCheckedMs: number;
 
   /** `directory` is the machine's data directory. */
   constructor(components: ArtifactServiceComponents, id: string, directory: string) {
-    const { clock, core, logger } = components;
+    const { clock, core, logger, loop } = components;
     this.#components = components;
     this.#id = id;
     this.#sizesCheckedMs = clock.elapsedMs();
@@ -96,8 +103,20 @@ export class ArtifactService implements Subsystem, BlobService {
         components.group.membership.some(({ name }) => name === child) ||
         (await this.childReads.mayRead(child, sha256)),
     });
+    this.#expiry = new ExpiryProbe(
+      {
+        loop,
+        removeCopies: () => this.#parentObjects.removeExpired(),
+        removeBytes: () => this.#files.cache.removeExpired(),
+      },
+      directory,
+    );
+    const onExpiring = (hash: string, inMs: number) => {
+      this.#expiry.wake(inMs);
+      return this.#files.markExpiring(hash);
+    };
     this.#parentObjects = new ObjectCopies(
-      { clock, logger, has: (blob) => this.#files.has(blob) },
+      { clock, logger, onExpiring, has: (blob) => this.#files.has(blob) },
       join(directory, 'parent-objects'),
     );
     const used = () => [
@@ -116,6 +135,7 @@ export class ArtifactService implements Subsystem, BlobService {
         clock,
         used,
         onDamaged,
+        cached: () => this.#listCached(),
         removeUnpacked: async () => this.#node.removeUnpacked?.(),
         sources: (blob) => this.#sourcesOf(blob),
       },
@@ -140,12 +160,19 @@ export class ArtifactService implements Subsystem, BlobService {
       timeoutMs: SIZE_CHECK_MS, // it includes downloads
       run: () => this.#check(),
     });
-    events.on('stateChanged', () => this.#probe?.wake(CHECK_DELAY_MS));
-    this.#probe.wake(CHECK_DELAY_MS);
+    events.on('stateChanged', () => this.#followState());
+    this.#expiry.start();
+    this.#followState();
   }
 
   stop(): void {
     this.#probe?.remove();
+    this.#expiry.stop();
+  }
+
+  /** Keeps the bytes of expired objects until the node in this process says what it uses. */
+  expectNode(): void {
+    this.#node = { used: () => [], cached: () => null };
   }
 
   get files(): ArtifactFiles {
@@ -199,7 +226,7 @@ export class ArtifactService implements Subsystem, BlobService {
     const above = keyAtParent(key);
     if (above === null || parent.url === null) return null;
     const ask = async () => {
-      const path = `/v1/children/objects/${encodeURIComponent(above)}`;
+      const path = `/v1/children/objects/${encodeURIComponent(above)}?expires=true`;
       const object = tolerant(objectViewSchema).parse(await parent.request('GET', path));
       // A region that is offline itself sends the time at which it read its own copy.
       return { ...object, key, readAtMs: object.readAtMs ?? clock.nowMs() };
@@ -244,7 +271,26 @@ export class ArtifactService implements Subsystem, BlobService {
    * Asks the other voters to copy these blobs. Returns null once a majority has them on disk, and
    * otherwise the reason why they cannot be acknowledged yet (artifacts/stored-on-majority).
    */
-  async copyToMajority(
+  copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null> {
+    return this.#files.cache.whileNaming(blobs, () => this.#copyToMajority(name, blobs));
+  }
+
+  #followState(): void {
+    this.#probe?.wake(CHECK_DELAY_MS);
+    const hashes = this.#components.core.state.part(ObjectTable).takeExpiringHashes();
+    for (const hash of hashes) this.#files.expiring.mark(hash);
+    if (hashes.length > 0 || this.#expiry.isActive) this.#expiry.wake(CHECK_DELAY_MS);
+  }
+
+  #listCached(): readonly BlobReference[] | null {
+    const { clock, core } = this.#components;
+    if (core.isInformed) this.#informedSinceMs = Math.min(this.#informedSinceMs, clock.elapsedMs());
+    if (!core.leads && clock.elapsedMs() - this.#informedSinceMs < CATCH_UP_MS) return null;
+    const ofNode = this.#node.cached ? this.#node.cached() : [];
+    return ofNode && [...ofNode, ...this.#parentObjects.values().map(blobOf)];
+  }
+
+  async #copyToMajority(
     name: string,
     blobs: readonly BlobReference[],
   ): Promise<RequestRefusal | null> {

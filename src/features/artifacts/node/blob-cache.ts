@@ -30,6 +30,7 @@ import type { deltaModules } from './deltas/delta-modules.ts';
 import type { DeltaReceiver } from './deltas/delta-receiver.ts';
 import type { DeltaSender } from './deltas/delta-sender.ts';
 import { draftName, MACHINE, patchDraftName } from './draft-names.ts';
+import type { ExpiringBlobs } from './expiry/expiring-blobs.ts';
 import { RecentUploads, type UploadJournal } from './recent-uploads.ts';
 
 /** Another machine that may have a blob. */
@@ -59,6 +60,7 @@ export interface BlobCacheComponents extends BlobSpaceComponents {
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
   /** Without it, a restart ends the protection of uploads. */
   readonly journal?: UploadJournal;
+  readonly expiring?: ExpiringBlobs;
   /** Called after a damaged blob was removed. */
   readonly onDamaged?: (hash: string) => void;
 }
@@ -123,7 +125,7 @@ export class BlobCache {
     piece: Uint8Array,
     sender: BlobSender,
   ): Promise<number> {
-    this.#uploads.add(blob.sha256);
+    await this.#noteUpload(blob);
     const received = await this.#withDraft(blob, sender, async (draft) => {
       if (from === draft.bytes && piece.length > 0) await write(draft, piece, blob);
       if (draft.bytes === blob.bytes) await draft.complete();
@@ -134,7 +136,7 @@ export class BlobCache {
 
   /** Stores a file of this machine. */
   async keep(blob: BlobReference, read: () => AsyncIterable<Uint8Array>): Promise<void> {
-    this.#uploads.add(blob.sha256);
+    await this.#noteUpload(blob);
     await this.#withDraft(blob, MACHINE, async (draft) => {
       let position = 0;
       for await (const chunk of read()) {
@@ -155,7 +157,7 @@ export class BlobCache {
   ): Promise<void> {
     const unpin = this.#space.pin([blob]);
     try {
-      if (isUpload) this.#uploads.add(blob.sha256);
+      if (isUpload) await this.#noteUpload(blob);
       const listBases = () => this.#listBases(blob, earlier);
       if (!blob.folder) return await this.#obtainAll([blob], listBases, onProgress);
       const missing = new Map<string, BlobReference>();
@@ -240,6 +242,32 @@ export class BlobCache {
   /** Frees space for data that is written beside the blobs. Rejects with `disk_full`. */
   freeUpSpace(bytes: number): Promise<void> {
     return this.#space.freeUp(bytes);
+  }
+
+  /** Keeps the blobs during `action`, and afterwards until a request has had time to name them. */
+  async whileNaming<T>(blobs: readonly BlobReference[], action: () => Promise<T>): Promise<T> {
+    const hold = () => Promise.all(blobs.map((blob) => this.#components.expiring?.hold(blob)));
+    const unpin = this.#space.pin(blobs);
+    try {
+      await hold();
+      return await action();
+    } finally {
+      await hold().finally(unpin);
+    }
+  }
+
+  /** See artifacts/expired-bytes-go. */
+  async removeExpired(): Promise<void> {
+    const { expiring } = this.#components;
+    if (!expiring || expiring.isEmpty) return;
+    // Removing comes first, because on a full disk it makes space for the marks.
+    await expiring.sweep((hashes, held) => this.#space.removeUnused(hashes, held));
+    await expiring.save();
+  }
+
+  async #noteUpload(blob: BlobReference): Promise<void> {
+    this.#uploads.add(blob.sha256);
+    await this.#components.expiring?.hold(blob);
   }
 
   get #deltas(): typeof deltaModules {

@@ -25,6 +25,11 @@ import type { RecentUploads } from './recent-uploads.ts';
 export interface BlobUsers {
   /** Returns the blobs that must not be removed (artifacts/keep-used-blobs). */
   readonly used: () => Iterable<BlobReference>;
+  /**
+   * Further blobs that may be evicted, but that no expiry removes. Null while the users have not
+   * loaded their state.
+   */
+  readonly cached?: () => readonly BlobReference[] | null;
   /** Removes what was unpacked from the blobs of superseded releases. Never rejects. */
   readonly removeUnpacked?: () => Promise<void>;
 }
@@ -90,6 +95,22 @@ export class BlobSpace {
     return this.#checks.run(() => this.#freeUp(bytes, 0));
   }
 
+  /** Removes these blobs with their drafts, unless they are in use or `held`. Returns the removed. */
+  async removeUnused(hashes: readonly string[], held: readonly BlobReference[]): Promise<string[]> {
+    const { cached, store } = this.#components;
+    const spared = cached ? cached() : [];
+    if (spared === null) return [];
+    const used = await this.#usedSizes([...spared, ...held]);
+    const unused = new Set(hashes.filter((hash) => !used.has(hash)));
+    if (unused.size === 0) return [];
+    for (const { draft, hash } of await store.list()) {
+      // The mark of a running download stays, so that its result is removed later.
+      if (draft !== undefined && this.#openDrafts.has(draft)) unused.delete(hash);
+      if (unused.has(hash)) await store.remove(hash, draft);
+    }
+    return [...unused];
+  }
+
   /** Frees disk space for a blob of `blobBytes`, of which `storedBytes` are already stored. */
   async #freeUp(blobBytes: number, storedBytes: number): Promise<void> {
     const { removeUnpacked, store } = this.#components;
@@ -143,13 +164,13 @@ export class BlobSpace {
     return { isUploaded, isUsed, stored, nowMs: clock.nowMs(), lastToEvict: packages?.() ?? [] };
   }
 
-  async #usedSizes(): Promise<ReadonlyMap<string, number>> {
+  async #usedSizes(more: readonly BlobReference[] = []): Promise<ReadonlyMap<string, number>> {
     const { filesOf, store, used } = this.#components;
     const sizes = new Map<string, number>();
     // Track folders separately from hashes, because one team may use a blob as a file while another
     // uses it as a folder.
     const folders = new Map<string, BlobReference>();
-    for (const blob of [...used(), ...[...this.#pinned].flat()]) {
+    for (const blob of [...used(), ...more, ...[...this.#pinned].flat()]) {
       sizes.set(blob.sha256, sizes.get(blob.sha256) || blob.bytes);
       if (blob.folder) folders.set(`${blob.sha256} ${blob.bytes}`, blob);
     }

@@ -103,3 +103,73 @@ test('a damaged file counts as no copy', async () => {
   for (const file of readdirSync(directory)) writeFileSync(join(directory, file), '{');
   expect(await start().find('a')).toBeNull();
 });
+
+const HOUR_MS = 3_600_000;
+const READ_MS = Date.UTC(2027, 0);
+
+/** A process whose wall clock shows `wallMs` at its start. */
+function startAt(wallMs: number) {
+  const time = { wallMs, elapsedMs: 0 };
+  const copies = start({
+    ...systemClock,
+    nowMs: () => time.wallMs + time.elapsedMs,
+    elapsedMs: () => time.elapsedMs,
+  });
+  return { copies, time };
+}
+
+test('artifacts/copies-expire: a copy expires offline, also across a restart', async () => {
+  await startAt(READ_MS).copies.save('a', prices(1, { expiresInMs: 2 * HOUR_MS }));
+  const { copies, time } = startAt(READ_MS + HOUR_MS);
+  expect(await copies.read('a', offline)).toMatchObject({ expiresInMs: HOUR_MS });
+  expect(await copies.removeExpired()).toBe(HOUR_MS);
+  time.elapsedMs = HOUR_MS;
+  await expect(copies.read('a', offline)).rejects.toMatchObject({ code: 'unavailable' });
+  expect(copies.blobs()).toEqual([]);
+  await copies.removeExpired();
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+test.each([0, READ_MS - HOUR_MS / 2])(
+  'a copy is withheld after a start at %d, until the clock is set',
+  async (wallMs) => {
+    await startAt(READ_MS).copies.save('a', prices(1, { expiresInMs: HOUR_MS }));
+    const { copies, time } = startAt(wallMs);
+    await copies.removeExpired();
+    expect(await copies.find('a')).toBeNull();
+    time.wallMs = READ_MS + HOUR_MS / 2;
+    expect(await copies.find('a')).toMatchObject({ expiresInMs: HOUR_MS / 2 });
+    const unset = startAt(wallMs);
+    unset.time.elapsedMs = HOUR_MS;
+    await unset.copies.removeExpired();
+    expect(readdirSync(directory)).toEqual([]);
+  },
+);
+
+test('a copy is written again only if setting the clock has moved its deadline', async () => {
+  const { copies, time } = startAt(0);
+  await copies.save('a', prices(1, { expiresInMs: 2 * HOUR_MS }));
+  const written = inodes();
+  time.elapsedMs = HOUR_MS;
+  await copies.save('a', prices(1, { expiresInMs: HOUR_MS }));
+  expect(inodes()).toEqual(written);
+  time.wallMs = READ_MS - HOUR_MS;
+  expect(await copies.find('a')).toMatchObject({ expiresInMs: HOUR_MS });
+  await copies.save('a', prices(1, { expiresInMs: HOUR_MS }));
+  expect(await startAt(READ_MS).copies.find('a')).toMatchObject({ expiresInMs: HOUR_MS });
+});
+
+test.each([
+  [{ expiresInMs: 2 * HOUR_MS }, {}],
+  [{}, { expiresInMs: HOUR_MS }],
+])('an earlier version outlives neither its own time nor the next one', async (first, second) => {
+  const { copies, time } = startAt(READ_MS);
+  await copies.save('a', prices(1, first));
+  stored.add(prices(1).sha256);
+  time.elapsedMs = HOUR_MS;
+  await copies.save('a', prices(2, second));
+  expect(await copies.find('a')).toMatchObject({ version: 1, expiresInMs: HOUR_MS });
+  time.elapsedMs = 2 * HOUR_MS;
+  expect((await copies.find('a'))?.version).not.toBe(1);
+  expect(copies.values().map(({ version }) => version)).not.toContain(1);
+});

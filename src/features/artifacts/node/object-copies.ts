@@ -6,6 +6,8 @@
  *    changed.
  *  - artifacts/keep-complete-copy: A copy whose contents are on this machine is kept until the
  *    contents of a later version have arrived.
+ *  - artifacts/copies-expire: A copy is not served beyond the time that upstream gave it, nor while
+ *    the clock cannot tell its age. No message from upstream is needed for that.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
@@ -13,6 +15,7 @@ import { dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
+import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
@@ -31,6 +34,8 @@ const RESPONSE_MS = 3_000;
 const OUTAGE_RESPONSE_MS = 250;
 /** A failed or overdue request counts as an outage for this long, or until a request succeeds. */
 const OUTAGE_MS = 60_000;
+/** A smaller difference between two times comes from delays, and not from setting the clock. */
+const DRIFT_MS = 2_000;
 
 /** The responses that say that the reader may not have the object. They remove its copy. */
 const REFUSALS: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
@@ -42,6 +47,7 @@ const copySchema = z.object({
   object: objectViewSchema,
   /** An earlier version, while the contents of `object` are not on this machine. */
   earlier: z.optional(objectViewSchema),
+  /** The `expiresInMs` of both versions counts from this time of the own clock. */
   readAtMs: z.number(),
 });
 type ObjectCopy = z.output<typeof copySchema>;
@@ -51,6 +57,8 @@ export interface ObjectCopiesComponents {
   readonly logger: Logger;
   /** Whether the blob is complete on this machine. */
   readonly has: (blob: BlobReference) => Promise<boolean>;
+  /** Called before a copy with a time to live is saved. `removeExpired` is due after `inMs`. */
+  readonly onExpiring?: (hash: string, inMs: number) => Promise<void>;
 }
 
 type CopyLimits = Readonly<Record<'objectCopies' | 'objectCopyBytes', number>>;
@@ -70,6 +78,10 @@ export class ObjectCopies {
   /** The requests that a read has stopped waiting for. Later reads share them. */
   readonly #overdue = new Map<string, Promise<ObjectView>>();
   #outageEndsMs = Number.NEGATIVE_INFINITY;
+  readonly #history = new ClockHistory();
+  /** The copies that an earlier process has read. They are at least as old as this process. */
+  readonly #inherited = new WeakSet<ObjectCopy>();
+  readonly #startedMs: number;
 
   constructor(
     components: ObjectCopiesComponents,
@@ -79,6 +91,8 @@ export class ObjectCopies {
     this.#components = components;
     this.#directory = directory;
     this.#limits = copyLimits;
+    this.#startedMs = components.clock.elapsedMs();
+    this.#readClock();
   }
 
   /**
@@ -121,8 +135,11 @@ export class ObjectCopies {
     if (!copy) return null;
     this.#markUsed(file, copy);
     const { earlier, object, readAtMs } = copy;
-    if (earlier && !(await this.#components.has(blobOf(object)))) return earlier;
-    return { ...object, readAtMs: object.readAtMs ?? readAtMs };
+    const fallback = earlier && !(await this.#components.has(blobOf(object))) ? earlier : null;
+    return (
+      (fallback && this.#ifLive(fallback, copy)) ??
+      this.#ifLive({ ...object, readAtMs: object.readAtMs ?? readAtMs }, copy)
+    );
   }
 
   /** Saves the current version of an object. A failure to write is only logged. */
@@ -131,9 +148,12 @@ export class ObjectCopies {
     return this.#changes.run(file, async () => {
       const before = this.#copies.get(file);
       const earlier = before && (await this.#findComplete(before, object));
-      const copy = { object, earlier, readAtMs: this.#components.clock.nowMs() };
+      const copy = { object, earlier, readAtMs: this.#readClock() };
       this.#markUsed(file, copy);
-      if (before && isEqual(withoutTime(before.object), withoutTime(object))) return;
+      const { expiresInMs, sha256: hash } = object;
+      if (expiresInMs !== undefined)
+        await this.#changeFiles(async () => this.#components.onExpiring?.(hash, expiresInMs));
+      if (before && isSame(before, copy)) return;
       await this.#changeFiles(async () => {
         if (await mkdir(this.#directory, { recursive: true, mode: 0o700 }))
           await syncFolder(dirname(this.#directory));
@@ -149,11 +169,27 @@ export class ObjectCopies {
     return this.#changes.run(file, () => this.#remove(file));
   }
 
+  /** Removes the copies whose time is up, and returns the time until the next one is. */
+  async removeExpired(): Promise<number> {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const [file, copy] of [...this.#copies]) {
+      const leftMs = this.#leftMsOf(copy.object, copy);
+      if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
+      else
+        await this.#changes.run(file, async () => {
+          if (this.#copies.get(file) === copy) await this.#remove(file);
+        });
+    }
+    return nextMs;
+  }
+
   /** All versions that `find` may return, most recently read first. */
   values(): ObjectView[] {
     return [...this.#copies.values()]
       .reverse()
-      .flatMap(({ earlier, object }) => (earlier ? [earlier, object] : object));
+      .flatMap((copy) =>
+        [copy.earlier ?? [], copy.object].flat().filter((one) => this.#leftMsOf(one, copy) > 0),
+      );
   }
 
   /** The blobs that must not be evicted: the most recently read ones, up to a total size. */
@@ -194,9 +230,39 @@ export class ObjectCopies {
     const { has } = this.#components;
     const { earlier, object, readAtMs } = before;
     if ((!earlier && object.sha256 === next.sha256) || (await has(blobOf(next)))) return undefined;
-    const complete = (await has(blobOf(object))) ? { readAtMs, ...object } : earlier;
-    // The current version decides who may read the earlier one.
-    return complete && { ...complete, sharedWith: next.sharedWith };
+    const found = (await has(blobOf(object))) ? { readAtMs, ...object } : earlier;
+    const complete = found && this.#ifLive(found, before);
+    if (!complete) return undefined;
+    // The current version decides who may read the earlier one, and for how long at most.
+    const leftMs = Math.min(complete.expiresInMs ?? Infinity, next.expiresInMs ?? Infinity);
+    const expiry = leftMs < Infinity && { expiresInMs: leftMs };
+    return { ...complete, ...expiry, sharedWith: next.sharedWith };
+  }
+
+  /** The version with the time that it has left now, or null (artifacts/copies-expire). */
+  #ifLive(version: ObjectView, copy: ObjectCopy): ObjectView | null {
+    if (version.expiresInMs === undefined) return version;
+    const expiresInMs = this.#leftMsOf(version, copy);
+    const { readAtMs } = copy;
+    const isAgeUnknown =
+      this.#inherited.has(copy) &&
+      (this.#readClock() < readAtMs - DRIFT_MS || this.#history.correct(readAtMs) !== readAtMs);
+    return expiresInMs > 0 && !isAgeUnknown ? { ...version, expiresInMs } : null;
+  }
+
+  #leftMsOf({ expiresInMs }: ObjectView, copy: ObjectCopy): number {
+    if (expiresInMs === undefined) return Number.POSITIVE_INFINITY;
+    this.#readClock();
+    const runningMs = this.#components.clock.elapsedMs() - this.#startedMs;
+    const leastAgeMs = this.#inherited.has(copy) ? runningMs : 0;
+    return Math.floor(expiresInMs - Math.max(this.#history.ageOf(copy.readAtMs), leastAgeMs));
+  }
+
+  #readClock(): number {
+    const { clock } = this.#components;
+    const nowMs = clock.nowMs();
+    this.#history.read(nowMs, clock.elapsedMs());
+    return nowMs;
   }
 
   #markUsed(file: string, copy: ObjectCopy): void {
@@ -239,13 +305,25 @@ export class ObjectCopies {
     return files.flatMap((file) =>
       attempt<[string, ObjectCopy]>(() => {
         const text = readFileSync(join(this.#directory, file), 'utf8');
-        return [[file, extensible(copySchema).parse(JSON.parse(text))]];
+        const copy = extensible(copySchema).parse(JSON.parse(text));
+        this.#inherited.add(copy);
+        return [[file, copy]];
       }),
     );
   }
 }
 
-/** Keeps only whether the object has a `readAtMs`, because its value changes with every read. */
-function withoutTime(object: ObjectView): ObjectView {
+/** Whether both have the same version, and the same deadline by the own clock. */
+function isSame(one: ObjectCopy, other: ObjectCopy): boolean {
+  const deadlineOf = ({ object: { expiresInMs }, readAtMs }: ObjectCopy) =>
+    expiresInMs === undefined ? 0 : readAtMs + expiresInMs;
+  return (
+    isEqual(withoutTime(one.object), withoutTime(other.object)) &&
+    Math.abs(deadlineOf(one) - deadlineOf(other)) <= DRIFT_MS
+  );
+}
+
+/** Keeps only whether the object has a `readAtMs`, because the times change with every read. */
+function withoutTime({ expiresInMs: _, ...object }: ObjectView): ObjectView {
   return object.readAtMs === undefined ? object : { ...object, readAtMs: 0 };
 }

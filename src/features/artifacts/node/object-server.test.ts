@@ -134,3 +134,12 @@ test.each([
   expect((await fetch(`${url}${path}`, { method })).status).toBe(status);
   expect(asked).toEqual([]);
 });
+
+test('a program sets a time to live, and an invalid one is refused', async () => {
+  answer = async () => ({ ...VIEW, expiresInMs: 90_000 });
+  const put = (ttl: string) => fetch(`${url}/objects/models/a?ttl=${ttl}`, { method: 'PUT' });
+  expect([(await put('soon')).status, (await put('90s')).status]).toEqual([400, 200]);
+  expect(asked.map(([, , body]) => body)).toMatchObject([{ ttl: 90_000 }]);
+  const { headers } = await fetch(`${url}/objects/models/a`);
+  expect(Date.parse(headers.get('expires') ?? '')).toBeGreaterThan(Date.now() + 60_000);
+});

@@ -3,6 +3,7 @@
  *
  *   GET /objects?pattern=PATTERN   lists them
  *   GET, PUT, DELETE /objects/KEY  reads, sets and deletes one
+ *   PUT /objects/KEY?ttl=1h        sets one with a time to live
  *
  * The tag of an object (ETag) names its version. So a program can set it only if nothing else has
  * changed it (If-Match), and read it only if something has (If-None-Match).
@@ -13,7 +14,12 @@ import type { Duplex } from 'node:stream';
 import { must } from '../../../core/base/assert.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { type ObjectView, objectKeySchema, objectViewSchema } from '../../../core/model/object.ts';
+import {
+  type ObjectView,
+  objectKeySchema,
+  objectViewSchema,
+  ttlSchema,
+} from '../../../core/model/object.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
@@ -41,6 +47,7 @@ interface RequestedObject {
   readonly path: string;
   /** The name of its copy on this node. */
   readonly copy: string;
+  readonly query: string;
 }
 
 /** The timeout is long, because the orchestrator fetches the contents before it responds. */
@@ -88,6 +95,7 @@ export class ObjectServer {
       const target = {
         path: `${path}/${encodeURIComponent(key)}`,
         copy: `${program.access} ${key}`,
+        query,
       };
       await this.#answerFor(target, request, response);
     }
@@ -127,11 +135,13 @@ export class ObjectServer {
   ): Promise<void> {
     const { clock, contents, copies, request: ask } = this.#components;
     const object = await copies.read(copy, async () =>
-      tolerant(objectViewSchema).parse(await ask('GET', path)),
+      tolerant(objectViewSchema).parse(await ask('GET', `${path}?expires=true`)),
     );
     response.setHeader('etag', tagOf(object));
     if (object.readAtMs !== undefined)
       response.setHeader('age', Math.max(0, Math.round((clock.nowMs() - object.readAtMs) / 1_000)));
+    if (object.expiresInMs !== undefined)
+      response.setHeader('expires', new Date(clock.nowMs() + object.expiresInMs).toUTCString());
     if (request.headers['if-none-match'] === tagOf(object)) {
       response.writeHead(304).end();
       return;
@@ -144,15 +154,16 @@ export class ObjectServer {
   }
 
   async #set(
-    { copy, path }: RequestedObject,
+    { copy, path, query }: RequestedObject,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
     const { contents, copies, request: ask } = this.#components;
     const ifVersion = expectedVersion(request);
+    const ttl = parseTtl(query);
     const answer = await withUpload(this.#uploads, request, async (read) => {
       const file = await contents.keep(read);
-      return ask('PUT', path, { ...file, ifVersion }, SET_TIMEOUT_MS);
+      return ask('PUT', path, { ...file, ifVersion, ttl }, SET_TIMEOUT_MS);
     });
     const object = tolerant(objectViewSchema).parse(answer);
     await copies.save(copy, object);
@@ -181,6 +192,14 @@ function parseTarget(target: string): { readonly key: string | null; readonly qu
   if (!key.ok)
     throw new CodedError('invalid_request', `invalid object key: ${key.error[0]?.message}`);
   return { key: key.value, query };
+}
+
+function parseTtl(query: string): number | undefined {
+  const text = new URLSearchParams(query).get('ttl');
+  if (text === null) return undefined;
+  const ttl = validate(ttlSchema, text);
+  if (!ttl.ok) throw new CodedError('invalid_request', `invalid ttl: ${ttl.error[0]?.message}`);
+  return ttl.value;
 }
 
 /**

@@ -12,8 +12,8 @@ import type {
   ReplicaHooks,
 } from '../../../server/orchestrator/replica-feature.ts';
 import { type ArtifactApi, createArtifactApi } from '../api/index.ts';
+import { LiveObjects } from '../core/expiry.ts';
 import { artifactKind } from '../core/kind/kind.ts';
-import { ObjectTable } from '../core/object-table.ts';
 import { namedBlobs } from '../core/used-blobs.ts';
 import { ArtifactService } from './artifact-service.ts';
 import { copyBlobs } from './copy-blobs.ts';
@@ -27,7 +27,8 @@ export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
   create(components, { machine, profile }) {
     const { clock, core, pacer } = components;
     const service = new ArtifactService(components, profile.uid, machine.directory);
-    const objects = () => core.state.part(ObjectTable);
+    const objects = () => core.local(LiveObjects);
+    if (profile.works) service.expectNode();
     return {
       service,
       api: createArtifactApi({ blobs: service, clock, objects, pace: pacer.pace.bind(pacer) }),

@@ -6,12 +6,12 @@ import { ObjectTable } from '../../artifacts/core/object-table.ts';
 import { storeOutputs } from './store-outputs.ts';
 import { workOf } from './task.ts';
 
-function rootWith(object: string, checksWriters?: true) {
+function rootWith(object: string, checksWriters?: true, ttl?: number) {
   const root = new TestOrchestrator();
   for (const name of ['south', 'ulm']) root.cluster(name, ['box']);
   const { state } = root.core;
   const objects = state.part(ObjectTable);
-  const task = { runtime: 'process', command: ['sum'], outputs: [{ path: 'sum', object }] };
+  const task = { runtime: 'process', command: ['sum'], outputs: [{ path: 'sum', object, ttl }] };
   const { rules } = workOf(task as Parameters<typeof workOf>[0]);
   /** The size of the file identifies it. */
   const store = (child: string, node: string, bytes: number) => {
@@ -45,4 +45,11 @@ test.each([
   const { objects, store } = rootWith(template, checksWriters);
   expect([store('south', 'box', 1), store('ulm', 'box', 2)]).toEqual([null, null]);
   expect([...objects.all()]).toMatchObject([{ bytes: 2 }]);
+});
+
+test('an output gets its time to live, and each run renews it', () => {
+  const { objects, store } = rootWith('latest', true, 60_000);
+  store('ulm', 'box', 1);
+  store('ulm', 'box', 1);
+  expect(objects.get('latest')).toMatchObject({ version: 2, ttlMs: 60_000 });
 });

@@ -118,7 +118,7 @@ export function storeOutputs(
         }
         writers.set(key.value, site);
       }
-      values.set(key.value, { key: key.value, ...file });
+      values.set(key.value, { key: key.value, ...file, ttl: declared[index]?.ttl });
     }
   }
   const added = [...values.keys()].filter((key) => objects.get(key) === undefined).length;
@@ -130,8 +130,7 @@ export function storeOutputs(
     const scarcity = found && explainScarcity(found.quota, found.use, growth);
     if (scarcity) return `its output files exceed the quota of ${namespace}, ${scarcity}`;
   }
-  for (const value of values.values())
-    if (objects.get(value.key)?.sha256 !== value.sha256) objects.set(value, atMs);
+  for (const value of values.values()) if (!objects.has(value)) objects.set(value, atMs);
   for (const [key, site] of writers) objects.noteWriter(key, site);
   return refusal;
 }

@@ -8,7 +8,7 @@ import { ID_PATTERN } from '../../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { fullNameSchema } from '../../../core/model/names.ts';
-import { objectKeySchema, placeKeySchema } from '../../../core/model/object.ts';
+import { objectKeySchema, placeKeySchema, ttlSchema } from '../../../core/model/object.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
 import { coverageSchema, type PlainSpec } from '../../../core/model/spec/service.ts';
@@ -70,6 +70,8 @@ export const taskRulesSchema = z.strictObject({
           /** For a container, an absolute path. Otherwise relative to the working folder. */
           path: filePathSchema,
           object: placeKeySchema,
+          /** The object's time to live, counted from when the orchestrator stores it. */
+          ttl: z.optional(ttlSchema),
         }),
       )
       .check(maxItems(limits.serviceArtifacts)),

@@ -55,7 +55,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   const sizes = new RunSizes();
   let parts = tasks.waiting.size + tasks.parked.size;
   for (const request of added) {
-    const run = prepareRun(state, request, works, completeWorks);
+    const run = prepareRun(state, request, works, completeWorks, atMs);
     if (!run.ok) return run;
     // Stop early, because preparing a thousand large runs would take seconds.
     const tooLarge = sizes.add(run.value, run.value.work);
@@ -162,7 +162,7 @@ function startDeclared(
 ): void {
   const request = { id: state.part(TaskQueue).newRunId(task), name: task };
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
-  const run = refusal ? refused(refusal) : prepareRun(state, request, [], new Map());
+  const run = refusal ? refused(refusal) : prepareRun(state, request, [], new Map(), atMs);
   const tasks = state.part(TaskQueue);
   let problem = run.ok ? 'limit' : run.error.what;
   if (run.ok && tasks.open < taskLimits.taskRuns)
@@ -176,13 +176,14 @@ function prepareRun(
   request: RunRequest,
   works: readonly TaskWork[],
   completeWorks: CompleteWorks,
+  atMs: number,
 ): Refusable<NewRun> {
   const { id, name, parameters = {} } = request;
   const complete = (run: NewRun): Refusable<NewRun> => {
     const key = `${namespaceOfId(id)}/${request.work ?? `task ${name}`}`;
     const known = completeWorks.get(key);
     if (known) return ok({ ...run, work: known });
-    const result = withCurrentContents(state, run);
+    const result = withCurrentContents(state, run, atMs);
     if (result.ok) completeWorks.set(key, result.value.work);
     return result;
   };
@@ -212,7 +213,11 @@ function workOfTask(record: ResourceRecord): TaskWork {
   return work;
 }
 
-function withCurrentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
+function withCurrentContents(
+  state: OrchestratorState,
+  run: NewRun,
+  atMs: number,
+): Refusable<NewRun> {
   const { program } = run.work;
   const namespace = namespaceOfId(run.id);
   const missing = missingContents(state, program, namespace);
@@ -226,7 +231,7 @@ function withCurrentContents(state: OrchestratorState, run: NewRun): Refusable<N
   if (complete === program && inputs.length === 0) return ok(run);
   const blobs = [...(complete.blobs ?? [])];
   for (const { object: key, path } of inputs) {
-    const object = state.part(ObjectTable).get(key);
+    const object = state.part(ObjectTable).getAt(key, atMs);
     if (!object || !mayUse(namespace, namespaceOfKey(key), object))
       return refuse(
         'conflict',
