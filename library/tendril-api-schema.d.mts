@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// b4f590c3f74bff0beb0ee9798261ace44d754ab5ce331d566814a571b10dab5f
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -5145,7 +5145,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_c2c7255d: {
+    Shared_55d2b056: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5266,6 +5266,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5311,7 +5313,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_634674b6: {
+    Shared_c0ca9f27: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5433,6 +5435,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5497,7 +5501,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_8e7ef619: {
+    Shared_7078f9d2: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5699,6 +5703,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5744,7 +5750,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_f04160f1: {
+    Shared_fb87d05c: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5868,6 +5874,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5913,7 +5921,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_36b8ac96: {
+    Shared_bfa29b0f: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6035,6 +6043,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6080,7 +6090,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_65fcf932: {
+    Shared_197855b0: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6092,7 +6102,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
+      spec: components["schemas"]["Shared_55d2b056"] | components["schemas"]["Shared_c0ca9f27"] | components["schemas"]["Shared_7078f9d2"] | components["schemas"]["Shared_fb87d05c"] | components["schemas"]["Shared_bfa29b0f"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6131,7 +6141,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_beb90f52: {
+    Shared_1051ed14: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6239,10 +6249,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6282,7 +6293,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_6d8c88a7: {
+    Shared_f8e569d9: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6391,10 +6402,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6434,7 +6446,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_928dbe72: {
+    Shared_746a40a6: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6623,10 +6635,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6666,7 +6679,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_99064037: {
+    Shared_8a62b9cb: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6777,10 +6790,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6820,7 +6834,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_aa844836: {
+    Shared_8babcfac: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6929,10 +6943,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6972,7 +6987,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_095c1fc8: {
+    Shared_b56cb1b8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6984,7 +6999,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
+      spec: components["schemas"]["Shared_1051ed14"] | components["schemas"]["Shared_f8e569d9"] | components["schemas"]["Shared_746a40a6"] | components["schemas"]["Shared_8a62b9cb"] | components["schemas"]["Shared_8babcfac"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -11402,7 +11417,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_65fcf932"][];
+            items: components["schemas"]["Shared_197855b0"][];
             next?: string;
           };
         };
@@ -11425,7 +11440,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_65fcf932"];
+          "application/json": components["schemas"]["Shared_197855b0"];
         };
       };
       default: {
@@ -11445,7 +11460,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_095c1fc8"];
+        "application/json": components["schemas"]["Shared_b56cb1b8"];
       };
     };
     responses: {
@@ -12188,7 +12203,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_b56cb1b8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -14632,6 +14647,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -14657,6 +14674,8 @@ export interface operations {
             bytes: number;
             ifVersion?: number;
             sharedWith?: string[];
+            /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+            ttl?: number | string;
           }[];
         };
       };
@@ -14714,6 +14733,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14726,7 +14747,9 @@ export interface operations {
   };
   getObjectAsChild: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         key: string;
       };
@@ -14743,6 +14766,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14909,6 +14934,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -14922,7 +14949,9 @@ export interface operations {
   };
   getInstanceObject: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         id: string;
         key: string;
@@ -14940,6 +14969,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14964,6 +14995,8 @@ export interface operations {
           sha256: string;
           bytes: number;
           ifVersion?: number;
+          /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+          ttl?: number | string;
         };
       };
     };
@@ -14978,6 +15011,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -16351,10 +16386,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16486,10 +16522,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16701,10 +16738,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16838,10 +16876,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16973,10 +17012,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -18075,10 +18115,10 @@ export interface operations {
                       object: string;
                       path: string;
                     }[];
-                    /** @default [] */
                     outputs?: {
                       path: string;
                       object: string;
+                      ttl?: number | string;
                     }[];
                     timeout?: number;
                     offlineDeadline?: number;

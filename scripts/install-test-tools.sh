@@ -10,6 +10,7 @@ docker:docker.io
 podman:podman
 busybox:busybox-static
 mosquitto:mosquitto
+mosquitto_pub:mosquitto-clients
 zstd:zstd
 prometheus-alertmanager:prometheus-alertmanager
 pg_ctlcluster:postgresql

@@ -1,9 +1,10 @@
 /** artifacts/copies-expire and artifacts/expired-bytes-go, with real processes. */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { call } from '../../../src/adapters/tls/call.ts';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
 
 /** Passes each request on to the program's socket. */
@@ -116,4 +117,30 @@ test('the bytes of a version that was overwritten go too, and a write without a 
   const response = await ask('ulm', 'note');
   expect([await response.text(), response.headers.get('expires')]).toEqual(['second', null]);
   await site.until('the first version is gone', () => holdersOf('first').length === 0, WAIT_MS);
+});
+
+test('a site of an earlier version, which would keep its copy, gets no expiring object', async () => {
+  await set('coupon', 'ten off', '--ttl', '1h');
+  const read = (file: string) =>
+    readFileSync(join(site.node('bonn').directory, 'documents', file), 'utf8');
+  const trust = {
+    keyPem: read('member-key.pem'),
+    certificatePem: read('member.pem'),
+    caPem: read('parent-ca.pem'),
+  };
+  const url = `https://127.0.0.1:${site.root.port}`;
+  const get = (query: string) =>
+    call({ url, trust, method: 'GET', path: `/v1/children/objects/coupon${query}` });
+  await expect(get('')).rejects.toMatchObject({ code: 'not_found' });
+  expect(await get('?expires=true')).toMatchObject({ ttlMs: 3_600_000 });
+});
+
+test("a task's output has its time to live, and an invalid one is refused", async () => {
+  const outputs = [{ path: 'sum', object: 'sum', ttl: '1d' }];
+  const spec = { runtime: 'process', command: ['sh', '-c', 'echo 7 > sum'], outputs };
+  const task = { apiVersion: 'tendril/v1', kind: 'Task', metadata: { name: 'sum' }, spec };
+  await site.cliWithInput(JSON.stringify(task), '--context', 'root', 'apply', '-f', '-');
+  expect(await site.cli('--context', 'root', 'run', 'sum')).toMatchObject({ exitCode: 0 });
+  expect((await object('root', 'list', 'sum')).stdout).toMatch(/^sum .* 23h$/m);
+  expect((await object('root', 'set', 'sum', 'sum', '--ttl', '0s')).stderr).toContain('from 1s');
 });

@@ -1,5 +1,6 @@
 /** examples/topics as docs/how-to/topics.md describes it, with Debian's Mosquitto. */
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -81,6 +82,19 @@ test('sales go up and news come down, and a malformed message stops neither', as
     const hasNews = async () => (await tillOf(shop)).news === 'rye is on offer';
     await site.until(`${shop} has the news`, hasNews, WAIT_MS);
   }
+}, 400_000);
+
+test("the guide's subscriber gets the sales of its own shop", async () => {
+  const guide = readFileSync(join(EXAMPLE, '../../docs/how-to/topics.md'), 'utf8');
+  const [, manifest = ''] = /```yaml\n([^`]*)```/.exec(guide) ?? [];
+  const words = ['--context', 'root', 'apply', '-f', '-', '--wait'];
+  expect(await site.cliWithInput(manifest, ...words)).toMatchObject({ exitCode: 0 });
+  for (const shop of ['bonn', 'ulm'] as const) await sell(shop, 1);
+  const logs = async () => (await site.cli('--context', 'ulm', 'logs', 'display')).stdout;
+  await site.until('it has the sale', async () => (await logs()).includes('sales/ulm {'), WAIT_MS);
+  await expectDelivered('bonn');
+  expect(await logs()).not.toContain('sales/bonn');
+  console.log((await site.cli('--context', 'root', 'get', 'instances')).stdout);
 }, 400_000);
 
 test("an hour's sales survive an outage and a power cut at the shop", async () => {
