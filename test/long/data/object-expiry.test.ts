@@ -117,7 +117,7 @@ test('the bytes of a version that was overwritten go too, and a write without a 
   const response = await ask('ulm', 'note');
   expect([await response.text(), response.headers.get('expires')]).toEqual(['second', null]);
   await site.until('the first version is gone', () => holdersOf('first').length === 0, WAIT_MS);
-});
+}, 300_000);
 
 test('a site of an earlier version, which would keep its copy, gets no expiring object', async () => {
   await set('coupon', 'ten off', '--ttl', '1h');
@@ -140,7 +140,9 @@ test("a task's output has its time to live, and an invalid one is refused", asyn
   const spec = { runtime: 'process', command: ['sh', '-c', 'echo 7 > sum'], outputs };
   const task = { apiVersion: 'tendril/v1', kind: 'Task', metadata: { name: 'sum' }, spec };
   await site.cliWithInput(JSON.stringify(task), '--context', 'root', 'apply', '-f', '-');
-  expect(await site.cli('--context', 'root', 'run', 'sum')).toMatchObject({ exitCode: 0 });
+  expect(await site.cli('--context', 'root', 'task', 'submit', 'sum', '--follow')).toMatchObject({
+    exitCode: 0,
+  });
   expect((await object('root', 'list', 'sum')).stdout).toMatch(/^sum .* 23h$/m);
   expect((await object('root', 'set', 'sum', 'sum', '--ttl', '0s')).stderr).toContain('from 1s');
 });

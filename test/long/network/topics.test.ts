@@ -94,7 +94,6 @@ test("the guide's subscriber gets the sales of its own shop", async () => {
   await site.until('it has the sale', async () => (await logs()).includes('sales/ulm {'), WAIT_MS);
   await expectDelivered('bonn');
   expect(await logs()).not.toContain('sales/bonn');
-  console.log((await site.cli('--context', 'root', 'get', 'instances')).stdout);
 }, 400_000);
 
 test("an hour's sales survive an outage and a power cut at the shop", async () => {

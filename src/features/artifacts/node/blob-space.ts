@@ -95,7 +95,7 @@ export class BlobSpace {
     return this.#checks.run(() => this.#freeUp(bytes, 0));
   }
 
-  /** Removes these blobs with their drafts, unless they are in use or `held`. Returns the removed. */
+  /** Removes and returns the blobs that are neither in use nor `held`, with their drafts. */
   async removeUnused(hashes: readonly string[], held: readonly BlobReference[]): Promise<string[]> {
     const { cached, store } = this.#components;
     const spared = cached ? cached() : [];

@@ -173,6 +173,9 @@ export class ObjectCopies {
   async removeExpired(): Promise<number> {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [file, copy] of [...this.#copies]) {
+      // The bytes of a replaced version need not wait for its expiry.
+      if (copy.earlier?.expiresInMs && (await this.#components.has(blobOf(copy.object))))
+        copy.earlier = undefined;
       const leftMs = this.#leftMsOf(copy.object, copy);
       if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
       else
