@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 6606f7a80d24fe16283d8afe91e245c3757a4a3b81932fe8f145596f99f79c70
+// b4f590c3f74bff0beb0ee9798261ace44d754ab5ce331d566814a571b10dab5f
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -23,24 +23,6 @@ export interface paths {
   "/v1/instances/{id}/metrics": {
     /** Returns an instance's response from `/metrics` on its port `metrics` */
     get: operations["getInstanceMetrics"];
-  };
-  "/v1/kinds": {
-    /**
-     * Lists all kinds
-     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
-     */
-    get: operations["listKinds"];
-  };
-  "/v1/kinds/{name}": {
-    /** Returns a kind */
-    get: operations["getKind"];
-    /**
-     * Creates or updates a kind
-     * @description A kind: the name and the JSON Schema of a custom kind of resource.
-     */
-    put: operations["putKind"];
-    /** Deletes a kind */
-    delete: operations["deleteKind"];
   };
   "/v1/namespaces": {
     /**
@@ -423,29 +405,6 @@ export interface paths {
     /** Deletes a service */
     delete: operations["deleteService"];
   };
-  "/v1/resources": {
-    /** Lists the custom kinds that the caller may see or use */
-    get: operations["listUsableKinds"];
-  };
-  "/v1/resources/{kind}": {
-    /**
-     * Lists the resources of a custom kind. Needs KIND.read
-     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
-     */
-    get: operations["listCustomResources"];
-  };
-  "/v1/resources/{kind}/{name}": {
-    /** Returns a resource of a custom kind. Needs KIND.read */
-    get: operations["getCustomResource"];
-    /** Creates or updates a resource of a custom kind. Needs KIND.write */
-    put: operations["putCustomResource"];
-    /** Deletes a resource of a custom kind. Needs KIND.write */
-    delete: operations["deleteCustomResource"];
-  };
-  "/v1/resources/{kind}/{name}/status": {
-    /** Replaces the status of a resource of a custom kind. Needs KIND.status */
-    put: operations["putCustomStatus"];
-  };
   "/v1/services/{name}/scale": {
     /** Sets the number of instances (REPLICATE in edgeIO) */
     post: operations["scaleService"];
@@ -679,7 +638,7 @@ export interface paths {
   "/v1/watch": {
     /**
      * Sends the current state, then its changes, as server-sent events
-     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event. Resources of a custom kind are sent only if `kind` names it, as in `kind=PriceTag`.
+     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event.
      */
     get: operations["watch"];
   };
@@ -4302,22 +4261,6 @@ export interface components {
         load?: number;
       };
     };
-    CustomResource: {
-      name: string;
-      labels: {
-        [key: string]: string;
-      };
-      createdAtMs: number;
-      updatedAtMs: number;
-      generation: number;
-      observedGeneration: number | null;
-      status: {
-        [key: string]: unknown;
-      } | null;
-      spec: {
-        [key: string]: unknown;
-      };
-    };
     EventView: {
       sequence: number;
       atMs: number;
@@ -4489,7 +4432,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_db134355"];
+      error?: components["schemas"]["Shared_296228e6"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4552,7 +4495,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_db134355"];
+      error: components["schemas"]["Shared_296228e6"];
     };
     CaResponse: {
       caPem: string;
@@ -4659,7 +4602,7 @@ export interface components {
       ulimits?: string[];
       priority?: boolean;
     };
-    Shared_cc7f6ffa: {
+    Shared_20c0b2be: {
       quota?: {
         /** @description an amount of CPU such as 4 or 500m */
         cpu?: number;
@@ -4670,9 +4613,6 @@ export interface components {
         instances?: number;
         tasks?: number;
         nodes?: number;
-        kinds?: {
-          [key: string]: number;
-        };
       };
       rateLimit?: {
         requestsPerSecond: number;
@@ -4688,7 +4628,7 @@ export interface components {
         imageKeys?: string[];
       };
     };
-    Shared_cd643336: {
+    Shared_9dae93f1: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4699,10 +4639,7 @@ export interface components {
       use: {
         [key: string]: number;
       };
-      kindUse?: {
-        [key: string]: number;
-      };
-      spec: components["schemas"]["Shared_cc7f6ffa"];
+      spec: components["schemas"]["Shared_20c0b2be"];
     };
     Shared_12891d77: {
       name: string;
@@ -5208,7 +5145,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_c2c7255d: {
+    Shared_55d2b056: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5329,6 +5266,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5374,7 +5313,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_634674b6: {
+    Shared_c0ca9f27: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5496,6 +5435,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5560,7 +5501,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_8e7ef619: {
+    Shared_7078f9d2: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5762,6 +5703,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5807,7 +5750,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_f04160f1: {
+    Shared_fb87d05c: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5931,6 +5874,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5976,7 +5921,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_36b8ac96: {
+    Shared_bfa29b0f: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6098,6 +6043,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6143,7 +6090,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_65fcf932: {
+    Shared_197855b0: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6155,7 +6102,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
+      spec: components["schemas"]["Shared_55d2b056"] | components["schemas"]["Shared_c0ca9f27"] | components["schemas"]["Shared_7078f9d2"] | components["schemas"]["Shared_fb87d05c"] | components["schemas"]["Shared_bfa29b0f"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6194,7 +6141,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_beb90f52: {
+    Shared_1051ed14: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6302,10 +6249,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6345,7 +6293,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_6d8c88a7: {
+    Shared_f8e569d9: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6454,10 +6402,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6497,7 +6446,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_928dbe72: {
+    Shared_746a40a6: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6686,10 +6635,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6729,7 +6679,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_99064037: {
+    Shared_8a62b9cb: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6840,10 +6790,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6883,7 +6834,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_aa844836: {
+    Shared_8babcfac: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6992,10 +6943,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -7035,7 +6987,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_095c1fc8: {
+    Shared_b56cb1b8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -7047,7 +6999,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
+      spec: components["schemas"]["Shared_1051ed14"] | components["schemas"]["Shared_f8e569d9"] | components["schemas"]["Shared_746a40a6"] | components["schemas"]["Shared_8a62b9cb"] | components["schemas"]["Shared_8babcfac"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -9247,18 +9199,18 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_f2a1a967: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_da58d046: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_45647bdf: {
+    Shared_f15906d7: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
-      error?: components["schemas"]["Shared_f2a1a967"];
+      error?: components["schemas"]["Shared_da58d046"];
     };
     Shared_a09106fd: {
       kind: "Application" | "Service";
@@ -9521,8 +9473,8 @@ export interface components {
         };
       }[];
     };
-    Shared_db134355: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_296228e6: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -9644,142 +9596,6 @@ export interface operations {
       };
     };
   };
-  listKinds: {
-    parameters: {
-      query?: {
-        namespace?: string;
-        brief?: "true";
-        limit?: number;
-        after?: string;
-      };
-      path?: never;
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": {
-            items: {
-              name: string;
-              labels: {
-                [key: string]: string;
-              };
-              createdAtMs: number;
-              updatedAtMs: number;
-              spec: {
-                plural?: string;
-                schema: {
-                  [key: string]: unknown;
-                };
-              };
-            }[];
-            next?: string;
-          };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  getKind: {
-    parameters: {
-      query?: never;
-      path: {
-        name: string;
-      };
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": {
-            name: string;
-            labels: {
-              [key: string]: string;
-            };
-            createdAtMs: number;
-            updatedAtMs: number;
-            spec: {
-              plural?: string;
-              schema: {
-                [key: string]: unknown;
-              };
-            };
-          };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  putKind: {
-    parameters: {
-      query?: never;
-      path: {
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          apiVersion: "tendril/v1";
-          kind: "Kind";
-          metadata: {
-            name: string;
-            /** @default {} */
-            labels?: {
-              [key: string]: string;
-            };
-          };
-          spec: {
-            plural?: string;
-            schema: {
-              [key: string]: unknown;
-            };
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  deleteKind: {
-    parameters: {
-      query?: never;
-      path: {
-        name: string;
-      };
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
   listNamespaces: {
     parameters: {
       query?: {
@@ -9795,7 +9611,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_cd643336"][];
+            items: components["schemas"]["Shared_9dae93f1"][];
             next?: string;
           };
         };
@@ -9818,7 +9634,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_cd643336"];
+          "application/json": components["schemas"]["Shared_9dae93f1"];
         };
       };
       default: {
@@ -9860,9 +9676,6 @@ export interface operations {
               instances?: number;
               tasks?: number;
               nodes?: number;
-              kinds?: {
-                [key: string]: number;
-              };
             };
             rateLimit?: {
               requestsPerSecond: number;
@@ -10290,7 +10103,7 @@ export interface operations {
             };
           };
           spec: {
-            permissions: (("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read") | string)[];
+            permissions: ("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read")[];
           };
         };
       };
@@ -11604,7 +11417,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_65fcf932"][];
+            items: components["schemas"]["Shared_197855b0"][];
             next?: string;
           };
         };
@@ -11627,7 +11440,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_65fcf932"];
+          "application/json": components["schemas"]["Shared_197855b0"];
         };
       };
       default: {
@@ -11647,7 +11460,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_095c1fc8"];
+        "application/json": components["schemas"]["Shared_b56cb1b8"];
       };
     };
     responses: {
@@ -12390,7 +12203,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_b56cb1b8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -12579,181 +12392,6 @@ export interface operations {
       };
     };
     requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  listUsableKinds: {
-    parameters: {
-      query?: never;
-      path?: never;
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": {
-            items: {
-              name: string;
-              plural: string;
-            }[];
-          };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  listCustomResources: {
-    parameters: {
-      query?: {
-        namespace?: string;
-        brief?: "true";
-        limit?: number;
-        after?: string;
-      };
-      path: {
-        kind: string;
-      };
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": {
-            items: components["schemas"]["CustomResource"][];
-            next?: string;
-          };
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  getCustomResource: {
-    parameters: {
-      query?: never;
-      path: {
-        kind: string;
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["CustomResource"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  putCustomResource: {
-    parameters: {
-      query?: never;
-      path: {
-        kind: string;
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          apiVersion: "tendril/v1";
-          kind: string;
-          metadata: {
-            /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-            name: string;
-            namespace?: string;
-            /** @default {} */
-            labels?: {
-              [key: string]: string;
-            };
-          };
-          /** @default {} */
-          spec?: {
-            [key: string]: unknown;
-          };
-        };
-      };
-    };
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  deleteCustomResource: {
-    parameters: {
-      query?: never;
-      path: {
-        kind: string;
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody?: never;
-    responses: {
-      200: {
-        content: {
-          "application/json": components["schemas"]["Outcome"];
-        };
-      };
-      default: {
-        content: {
-          "application/json": components["schemas"]["Error"];
-        };
-      };
-    };
-  };
-  putCustomStatus: {
-    parameters: {
-      query?: never;
-      path: {
-        kind: string;
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-      };
-    };
-    requestBody: {
-      content: {
-        "application/json": {
-          observedGeneration: number;
-          createdAtMs?: number;
-          status: {
-            [key: string]: unknown;
-          };
-        };
-      };
-    };
     responses: {
       200: {
         content: {
@@ -15009,6 +14647,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -15034,6 +14674,8 @@ export interface operations {
             bytes: number;
             ifVersion?: number;
             sharedWith?: string[];
+            /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+            ttl?: number | string;
           }[];
         };
       };
@@ -15091,6 +14733,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -15103,7 +14747,9 @@ export interface operations {
   };
   getObjectAsChild: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         key: string;
       };
@@ -15120,6 +14766,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -15286,6 +14934,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -15299,7 +14949,9 @@ export interface operations {
   };
   getInstanceObject: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         id: string;
         key: string;
@@ -15317,6 +14969,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -15341,6 +14995,8 @@ export interface operations {
           sha256: string;
           bytes: number;
           ifVersion?: number;
+          /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+          ttl?: number | string;
         };
       };
     };
@@ -15355,6 +15011,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -16728,10 +16386,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16863,10 +16522,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -17078,10 +16738,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -17215,10 +16876,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -17350,10 +17012,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -18452,10 +18115,10 @@ export interface operations {
                       object: string;
                       path: string;
                     }[];
-                    /** @default [] */
                     outputs?: {
                       path: string;
                       object: string;
+                      ttl?: number | string;
                     }[];
                     timeout?: number;
                     offlineDeadline?: number;
@@ -19263,7 +18926,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_45647bdf"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {
@@ -19313,7 +18976,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_45647bdf"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {
@@ -19343,7 +19006,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_45647bdf"];
+          "application/json": components["schemas"]["Shared_f15906d7"];
         };
       };
       default: {
