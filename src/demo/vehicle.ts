@@ -1,5 +1,5 @@
 /**
- * `--example vehicle`: a user travels between three cities, and a service follows with the user's
+ * `--example vehicle`: a user travels to another city, and a service follows with the user's
  * session (VineIO, section 3.1.2; examples/vehicle/).
  *
  * Only the workers and the vehicle are in the simulated network. The orchestrators stay on this
@@ -35,9 +35,7 @@ const LOAD_FILE = 'load.json';
 /** Far slower than fibre, so that the delays of a busy machine do not look like distance. */
 const KM_PER_MS = 5;
 const STRETCHES = 8;
-const FIRST_DRIVE_MS = 16_000;
-/** Tendril moves the same users at most once in this time (self-organisation.ts). */
-const MOVE_PAUSE_MS = 120_000;
+const DRIVE_MS = 12_000;
 
 const statusSchema = z.object({
   sent: z.number(),
@@ -54,10 +52,9 @@ interface VehicleStage extends ExampleStage {
 }
 
 export const vehicle: DemoExample = {
-  summary: 'a service follows its user through three cities (needs root)',
+  summary: 'a service follows its user to another city (needs root)',
   sites: CITIES.map(siteOf),
   orchestratorFlags: ['--user-positions', POSITIONS_FILE],
-  onceBoundMs: 360_000,
   async prepare(directory) {
     await requireCommand(
       ['unshare', '--net', 'test', '-c', '/dev/net/tun'],
@@ -74,22 +71,16 @@ export const vehicle: DemoExample = {
     await stage.pause();
     stage.say(`
 2. The vehicle drives to Cologne. When the node measures round trips above
-   50 ms, Tendril starts an instance nearer to the vehicle. The client library
-   copies the session to that instance, and switches to it.`);
-    await drive(stage, HAMBURG, COLOGNE, FIRST_DRIVE_MS);
-    const nextMoveMs = performance.now() + MOVE_PAUSE_MS;
-    stage.say('\n3. The instance in Hamburg has no users left, so it stops.');
-    await untilSettled(stage, COLOGNE, 1);
-    stage.say(`
-4. The vehicle drives on to Munich. This drive takes longer, because Tendril
-   moves a user at most once every two minutes.`);
-    await drive(stage, COLOGNE, MUNICH, Math.max(nextMoveMs - performance.now(), FIRST_DRIVE_MS));
-    stage.say('\n5. The instance in Cologne stops too, and Munich has the whole session.');
-    await untilSettled(stage, MUNICH, 2);
+   50 ms, Tendril starts an instance at the nearest free node, in Cologne and
+   not in Munich. The client library copies the session, and switches over.`);
+    await drive(stage, HAMBURG, COLOGNE);
+    stage.say('\n3. The instance in Hamburg has no users left, so it stops after 10 s.');
+    await untilSettled(stage, COLOGNE);
     const { reports, sent } = await checkVehicle(stage);
     const counts = Object.entries(reports).map(([city, count]) => `${count} in ${city}`);
     stage.say(`The vehicle has sent ${sent} reports, and none has failed.`);
     stage.say(`The session has all of them: ${counts.join(', ')}.`);
+    stage.say('The drive ends here, because Tendril moves a user at most every two minutes.');
   },
   commands: [
     'tendril describe service trip    # its users and their moves',
@@ -127,7 +118,7 @@ async function startInHamburg(stage: ExampleStage): Promise<VehicleStage> {
   return started;
 }
 
-async function drive(stage: VehicleStage, from: City, to: City, durationMs: number): Promise<void> {
+async function drive(stage: VehicleStage, from: City, to: City): Promise<void> {
   const { edge, network, say, signal } = stage;
   const row = (place: string, ...cells: readonly unknown[]) =>
     say(`   ${place.padEnd(20)}${cells.map((cell) => String(cell).padStart(15)).join('')}`);
@@ -144,7 +135,7 @@ async function drive(stage: VehicleStage, from: City, to: City, durationMs: numb
       const roundTripMs = distanceKm(position, city) / KM_PER_MS;
       await network.call({ between: [VEHICLE_ADDRESS, city.address], roundTripMs });
     }
-    await delay(durationMs / STRETCHES, undefined, { signal });
+    await delay(DRIVE_MS / STRETCHES, undefined, { signal });
     show(`${Math.round(distanceKm(position, to))} km to ${to.name}`, await checkVehicle(stage));
   }
   // The first request to the new instance may have waited for the session, so show a later one.
@@ -159,11 +150,11 @@ function untilServed(stage: VehicleStage, { name }: City, afterReport = 0): Prom
   });
 }
 
-/** Waits until Tendril has confirmed this many moves, and only the city has an instance. */
-async function untilSettled(stage: VehicleStage, { name }: City, count: number): Promise<void> {
+/** Waits until Tendril has confirmed the move, and only the city has an instance. */
+async function untilSettled(stage: VehicleStage, { name }: City): Promise<void> {
   await untilInstances(stage, 'trip', `the user has arrived in ${name}`, async () => {
     const events = await stage.edge.client.events();
-    return events.filter(({ message }) => /^users of \S+ have arrived/.test(message))[count - 1];
+    return events.find(({ message }) => /^users of \S+ have arrived/.test(message));
   });
   const { id, node } = await untilInstances(stage, 'trip', `it runs only in ${name}`, (all) =>
     all.length === 1 ? all.find((one) => one.node === `${name}/n1`) : undefined,

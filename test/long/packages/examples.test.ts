@@ -57,11 +57,11 @@ test('camera: without OpenCV, the error names the package', async () => {
   expect(exitCode).toBe(1);
 });
 
-test('vehicle: the session follows through three cities', { timeout: BOUND_MS }, async () => {
+test('vehicle: the session follows to the nearest city', { timeout: BOUND_MS }, async () => {
   const { exitCode, output } = await runOnce('vehicle');
   expect(exitCode, output).toBe(0);
-  expect(output.match(/(?<=only instance is now \S+ on )\w+/g)).toEqual(['cologne', 'munich']);
-  const [, ...counts] = /(\d+) in hamburg, (\d+) in cologne, (\d+) in munich/.exec(output) ?? [];
+  expect(output.match(/(?<=only instance is now \S+ on )\w+/g)).toEqual(['cologne']);
+  const [, ...counts] = /(\d+) in hamburg, (\d+) in cologne\./.exec(output) ?? [];
   const stored = counts.reduce((sum, count) => sum + Number(count), 0);
   expect(output).toContain(`has sent ${stored} reports, and none has failed`);
 });
