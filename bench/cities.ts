@@ -2,6 +2,7 @@
  * VineIO's first experiment (section 4.1.2): a machine and a user in each of three cities. A slow
  * user gets another instance, an overloaded machine gets help, and without users all instances end.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Bench, type BenchContext, figure, timeOf } from './bench.ts';
 import { CALM, type Experiment, OVERLOADED, ROOT, withExperiment } from './users/experiment.ts';
 import type { RequestCounts } from './users/user.ts';
@@ -17,6 +18,11 @@ const LINK_DELAY_MS = 1;
 const ADDED_DELAY_MS = 100;
 const IDLE_AFTER_MS = 20_000;
 const RULES = { min: 0, max: CITIES.length, latency: 50, idleAfter: IDLE_AFTER_MS };
+/**
+ * The users are served this long before one gets slow. Its node then has a full window of short
+ * round trips, and its DNS response has expired. `two-cities` has a user who has just connected.
+ */
+const SERVED_MS = 10_000;
 const TIMEOUT_MS = 120_000;
 
 interface CityTimes {
@@ -38,7 +44,7 @@ export const cities: Bench = {
     }
     return [
       figure(
-        { name: 'delay of a user to another instance', unit: 's', goal: { atMost: 15 } },
+        { name: 'delay of a user to another instance', unit: 's', goal: { atMost: 4 } },
         runs.map(({ movedMs }) => movedMs / 1_000),
       ),
       figure(
@@ -80,6 +86,7 @@ async function measure(
     await experiment.startUser(userIn(name), SERVICE);
     await experiment.untilServed(userIn(name), (machine) => machine === name);
   }
+  await delay(SERVED_MS);
   await network.setDelay(userIn(slowCity), slowCity, ADDED_DELAY_MS);
   let helper = '';
   const movedMs = await timeOf(async () => {

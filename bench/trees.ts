@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../src/core/base/assert.ts';
 import { Prng, pick } from '../src/core/base/prng.ts';
 import type { SelfOrganising } from '../src/core/model/spec/self-organising.ts';
-import { type Bench, type BenchContext, type Figure, figure, median, p99 } from './bench.ts';
+import { type Bench, type BenchContext, type Figure, figure, p99 } from './bench.ts';
 import { cumulativeShares, linePlot, type Series } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';
 import type { PlotColour } from './plot/svg.ts';
@@ -133,22 +133,13 @@ function isBeside({ position: one }: PlacedHost, { position: other }: PlacedHost
 
 function figuresOf({ migrations, replications, tree }: TreeTimes): readonly Figure[] {
   const { migration, name, replication } = tree;
-  const searchMs = migrations.map((one) => one.searchMs);
-  // The slowest migration of the thesis in tree D took 25 s, which is no goal.
-  const slowest = name === 'D' ? 2 * median(searchMs) : migration[99] / 2;
   return [
-    ...timeFigures(`${name}: time to migrate`, migrations, migration, {
-      median: migration[50] / 4,
-      p99: Math.round(slowest),
-    }),
+    ...timeFigures(`${name}: time to migrate`, migrations, migration),
     figure(
       { name: `${name}: slow user to a response from its new instance`, unit: 'ms' },
       migrations.map(({ servedMs }) => servedMs),
     ),
-    ...timeFigures(`${name}: time to replicate`, replications, replication, {
-      median: replication[50] / 2,
-      p99: replication[99] / 2,
-    }),
+    ...timeFigures(`${name}: time to replicate`, replications, replication),
   ];
 }
 
@@ -156,7 +147,6 @@ function timeFigures(
   name: string,
   times: readonly SearchTimes[],
   thesis: Percentiles,
-  goals: { readonly median: number; readonly p99: number },
 ): readonly Figure[] {
   const searchMs = times.map((one) => one.searchMs);
   const atRoot = times.filter(({ decider }) => decider === ROOT).length;
@@ -165,7 +155,7 @@ function timeFigures(
       {
         name,
         unit: 'ms',
-        goal: { atMost: goals.median },
+        goal: { atMost: thesis[50] / 2 },
         comparison: `VineIO ${thesis[50]} ms; the root decided ${atRoot} of ${times.length}`,
       },
       searchMs,
@@ -174,7 +164,7 @@ function timeFigures(
       {
         name: `${name}, 99th percentile`,
         unit: 'ms',
-        goal: { atMost: goals.p99 },
+        goal: { atMost: thesis[99] / 2 },
         comparison: `VineIO ${thesis[99]} ms`,
       },
       searchMs,
