@@ -45,10 +45,10 @@ describe('self-organising services under any faults', () => {
 });
 
 /** A site in the west and one in the east, 22 km apart. */
-async function twoSites(): Promise<Scenario> {
+async function twoSites(names: readonly string[] = ['a', 'b', 'c']): Promise<Scenario> {
   const s = await Scenario.boot({}, 0);
   for (const [at, position] of [WEST, EAST].entries())
-    for (const name of ['a', 'b', 'c'])
+    for (const name of names)
       s.world.addNode(s.world.orchestrator(`c${at + 1}`), name, {
         position,
         runtimes: ['process'],
@@ -70,6 +70,59 @@ it('users who are too far from a site get an instance at another one', async () 
   const isServedWell = () => user.latencyMs !== null && user.latencyMs < 5;
   await s.world.until(isServedWell, 60_000, 'the user has a short round trip');
   expect(user.destination?.node?.name).toMatch(/^c2/);
+});
+
+describe('the last instance that `max` allows starts without a wait', () => {
+  /** The time from the first site's report of its users until the second site has an instance. */
+  async function timeToAdd(s: Scenario): Promise<number> {
+    const { core } = must(s.root.driver, 'a root');
+    const instances = () => core.state.instancesOf('game');
+    const { observations } = core.viewContext(s.root.clock.nowMs());
+    const hasNeed = () => instances().some((one) => observations.reportOf(one)?.usage?.users[0]);
+    await s.world.until(hasNeed, 30_000, 'the site reports its users');
+    const sinceMs = s.world.clock.nowMs();
+    await s.world.until(() => instances().some(({ child }) => child === 'c2'), 30_000, 'it starts');
+    return s.world.clock.nowMs() - sinceMs;
+  }
+
+  async function applyInWest(s: Scenario, max: number): Promise<void> {
+    const selfOrganising = { ...GAME.selfOrganising, max };
+    await s.apply('game', {
+      ...GAME,
+      selfOrganising,
+      placement: { near: WEST, policy: 'nearest' },
+    });
+    await s.settled();
+  }
+
+  it.each([2, 3])('if the only box of a site is overloaded, with max %i', async (max) => {
+    const s = await twoSites(['a']);
+    await applyInWest(s, max);
+    const user = s.world.users.add('game', WEST);
+    await s.world.until(() => user.latencyMs !== null, 10_000, 'the user is served');
+    must(user.destination?.node, 'a node').host.use = { cpu: 95, memory: 10, disk: 10 };
+    expect(await timeToAdd(s)).toBeLessThan(100);
+    // self-organising/share-needs-node
+    expect(s.root.driver?.core.state.instances.get('game-1')?.raisedAtMs).toBeUndefined();
+  });
+
+  it('if the free nodes of a site are too far from its users', async () => {
+    const s = await twoSites();
+    await applyInWest(s, 2);
+    s.world.users.add('game', { ...EAST, longitude: 11.5 });
+    expect(await timeToAdd(s)).toBeLessThan(400);
+  });
+
+  it('at the overloaded site, if that has a free node', async () => {
+    const s = await twoSites();
+    await applyInWest(s, 2);
+    const user = s.world.users.add('game', WEST);
+    await s.world.until(() => user.latencyMs !== null, 10_000, 'the user is served');
+    const first = must(user.destination?.node, 'a node');
+    first.host.use = { cpu: 95, memory: 10, disk: 10 };
+    await s.world.until(() => user.destination?.node !== first, 15_000, 'the user has moved');
+    expect(user.destination?.node?.name).toMatch(/^c1/);
+  });
 });
 
 it('users leave an overloaded instance if every site refuses a new one', async () => {

@@ -1,10 +1,10 @@
 /** Builds the records and responses of the zone. */
 import type { Answer, RecordType } from 'dns-packet';
 import { addressBytes, addressText } from '../../core/base/networks.ts';
+import { DNS_TTL_MS } from '../../core/model/messages/handover.ts';
 import type { DnsResponse, Rcode } from './wire.ts';
 
-/** The longest time for which a cached response can point to an instance that has exited. */
-const TTL_SECONDS = 5;
+const TTL_SECONDS = DNS_TTL_MS / 1_000;
 /** The TTL of the replicas' names, which seldom change. */
 export const SERVER_TTL_SECONDS = 300;
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/i;

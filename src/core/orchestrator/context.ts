@@ -82,7 +82,7 @@ export class OrchestratorContext {
     this.init = init;
     this.budget = new StepBudget(init.recordsPerStep);
     this.state = new OrchestratorState(init.hash);
-    this.users = new UserContext(init.positionOf);
+    this.users = new UserContext(this.feed, init.positionOf);
     this.uses = new NodeUses(this.state, this.feed);
     this.observations = new Observations((id) => this.state.instances.has(id));
     this.readings = new ReadingSums(this);

@@ -4,6 +4,9 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { NETWORK_PATTERN } from '../../base/networks.ts';
 
+/** The longest time for which a cached DNS response can point to a user's previous instance. */
+export const DNS_TTL_MS = 5_000;
+
 const network = boundedString(64).check(z.regex(NETWORK_PATTERN));
 const networks = z.array(network).check(maxItems(limits.handoverNetworks));
 

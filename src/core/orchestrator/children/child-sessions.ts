@@ -27,7 +27,7 @@ import type { OrchestratorContext } from '../context.ts';
 import type { FeatureController } from '../feature.ts';
 import type { LeadershipRole } from '../leadership/leadership-role.ts';
 import { addTraces } from '../state/open-traces.ts';
-import type { ChildState } from '../state/records.ts';
+import { assignedVersion, type ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
 import { imageRetentionOf } from './cleanup.ts';
 import {
@@ -260,14 +260,16 @@ export class ChildSessions {
   /**
    * Rechecks the instances that were assigned or removed in the versions that the child has just
    * acknowledged. A child never reports the exit of an instance that it never started, so the
-   * acknowledgement is the only sign that such an instance is gone.
+   * acknowledgement is the only sign that such an instance is gone. It is also a cluster's response
+   * to a share that it does not use.
    */
   #versionAcknowledged(child: string, before: number, now: number): void {
     const { feed, state } = this.#context;
+    const isNew = (version: number) => version > before && version <= now;
     feed.childChanged(child);
     feed.capacityFreed(); // what the child could not take up is no longer subtracted
     for (const instance of state.instancesOn(child))
-      if (instance.since > before && instance.since <= now)
+      if (isNew(instance.since) || (instance.share && isNew(assignedVersion(instance))))
         this.#instanceHeardOf(child, instance.id);
   }
 

@@ -378,8 +378,9 @@ export interface InstanceRecord {
    * one.
    */
   unconfirmedShare?: number | undefined;
-  /** When `share` was last reduced, and when it was last raised. */
+  /** When `share` was last reduced. */
   reducedAtMs?: number | undefined;
+  /** When `share` was last raised. Only earlier versions read it. */
   raisedAtMs?: number | undefined;
   child: string | null;
   /** The version of the child's desired state that last assigned or removed the instance. */

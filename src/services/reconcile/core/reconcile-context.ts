@@ -6,6 +6,7 @@ import type { Observations } from '../../../core/orchestrator/children/observati
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { Demand } from '../../../core/placement/requirement.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
@@ -51,6 +52,8 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'l
     old: InstanceRecord,
     isOnlyPlace: boolean,
   ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
+  /** What the service requires of a node. */
+  readonly demandOf: (spec: ServiceSpec) => Demand;
   /** A human-readable reason why the instance is not ready. */
   readonly problemOf: (instance: InstanceRecord) => string;
   readonly refusalsOf: (instance: InstanceRecord) => readonly RefusalView[];

@@ -84,7 +84,7 @@ test('a service that does not follow its users any more needs nothing for them',
   const request = { type: 'applyService', name: 'web', labels: {}, spec } as const;
   apply(context.state, { atMs: 1_000, command: { type: 'initialise', epoch: 'e', name: 'edge' } });
   apply(context.state, { atMs: 1_000, command: { type: 'request', request } });
-  context.users.noteUnserved('web', []);
+  context.users.noteUnserved('web', { users: [], max: 1 });
   queue.timePassed(1_000);
   queue.next(1_000, 0);
   expect([...context.users.servicesWithNeeds]).toEqual([]);

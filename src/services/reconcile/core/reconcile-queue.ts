@@ -82,6 +82,8 @@ export class ReconcileQueue {
   readonly #updating = new Set<string>();
   /** Services with `replicas: per-node` or `per-site`. */
   readonly #forEachPlace = new Set<string>();
+  /** Self-organising services, whose shares grow with the nodes of their clusters. */
+  readonly #organising = new Set<string>();
   /** Services with an unplaced instance. */
   readonly #waiting = new Set<string>();
   /** The priorities of the services that have one. */
@@ -142,6 +144,7 @@ export class ReconcileQueue {
     this.#backOff.reset();
     this.#updating.clear();
     this.#forEachPlace.clear();
+    this.#organising.clear();
     this.#waiting.clear();
     this.#priorities.clear();
     this.#settledAtMs.clear();
@@ -156,6 +159,7 @@ export class ReconcileQueue {
     this.#backOff.forget(service);
     this.#updating.delete(service);
     this.#forEachPlace.delete(service);
+    this.#organising.delete(service);
     this.#waiting.delete(service);
     this.#priorities.delete(service);
     this.#refusals.delete(waitingPlacesKey(service));
@@ -198,7 +202,7 @@ export class ReconcileQueue {
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
       this.touchWaiting();
       // A child may have become suitable, or unsuitable.
-      for (const key of this.#forEachPlace) this.#dirty.add(key);
+      for (const key of [...this.#forEachPlace, ...this.#organising]) this.#dirty.add(key);
     }
     this.#hasCapacityFreed = false;
   }
@@ -273,9 +277,11 @@ export class ReconcileQueue {
     this.#postponed.delete(key);
     const isResumed = this.#searches.beginTurn(key, { isTouched: this.#dirty.has(key), isInGroup });
     if (!isResumed) this.#waiting.delete(key);
-    if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
-      this.#forEachPlace.add(key);
+    const spec = must(service.specs.get(service.generation), 'present spec');
+    if (isForEachPlace(spec)) this.#forEachPlace.add(key);
     else this.#forEachPlace.delete(key);
+    if (spec.selfOrganising) this.#organising.add(key);
+    else this.#organising.delete(key);
     const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
     const members = this.#state.servicesOfApplication(service.application ?? '').length;
     this.#components.budget.spend(Math.max(this.#state.countOf(key), places, members));
@@ -320,6 +326,7 @@ export class ReconcileQueue {
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),
       placesOf: (spec, service = key) => this.#placer.placesOf(service, spec),
+      demandOf: (spec) => this.#placer.demandOf(key, spec).demand,
       mayAddInstance: () => (hasRoom ??= this.#mayAddInstance(key)),
       waitForQuota: (places) => this.#waitForQuota(key, places),
       refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],

@@ -117,7 +117,8 @@ function settleMoves(
 }
 
 function usersOf([first = '', ...others]: readonly string[]): string {
-  return `users of ${first}${others.length === 0 ? '' : ` and ${others.length} other networks`}`;
+  if (others.length === 0) return `users of ${first}`;
+  return `users of ${first} and ${others.length} other network${others.length === 1 ? '' : 's'}`;
 }
 
 /**

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Departure, HandoverOrder } from '../../../core/model/messages/handover.ts';
 import type { InstanceUsage } from '../../../core/model/spec/self-organising.ts';
+import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { MUNICH, organised, running } from '../../../core/orchestrator/testing/users.ts';
 import { judgeMove } from './arrivals.ts';
@@ -117,6 +118,26 @@ test('a move counts when the target has its users and the source does not', () =
 test('users who have left both instances are no failure', () => {
   const move = new Move().source('left').pass(100_000);
   expect([move.events, move.view?.moves[0]?.state]).toEqual([[], 'unconfirmed']);
+});
+
+test('a move whose users have left does not keep its idle target running', () => {
+  const move = new Move().source('connected').target({ isIdle: true }).pass(20_000);
+  expect(move.edge.on('munich')).toEqual(['web-2']);
+  expect(move.source('left').edge.on('munich')).toEqual([]);
+});
+
+test.each([
+  [1, 'users of 10.1.0.0/24 are'],
+  [2, 'and 1 other network are'],
+  [3, 'and 2 other networks are'],
+])('the event of a move counts %i networks', (length, words) => {
+  const { edge } = new Move();
+  const networks = Array.from({ length }, (_, at) => `10.${at + 1}.0.0/24`);
+  const move = { service: 'web', networks, from: 'web-1', to: 'web-2', why: '' };
+  const decisions = [{ do: 'moveUsers', ...move }] as const;
+  const data = encodeCommand({ atMs: edge.nowMs, command: { type: 'decide', decisions } });
+  edge.step({ type: 'entryCommitted', index: edge.entries.length + 1, data, proposal: undefined });
+  expect(edge.core.eventsAfter(0).at(-1)?.message).toContain(words);
 });
 
 test('users are not blamed for staying while their target is not ready', () => {

@@ -36,9 +36,10 @@ export function latestMoves({ moves = [] }: ServiceRecord): ReadonlyMap<string, 
   return latest;
 }
 
-/** Whether the users of the move still have time to arrive. */
-export function isUnderWay({ atMs, outcome }: UserMove, nowMs: number): boolean {
-  return outcome === undefined && Math.abs(nowMs - atMs) < ARRIVAL_MS;
+/** Whether the old instance still has users of the move, and they still have time to arrive. */
+export function isUnderWay(move: UserMove, context: ArrivalContext): boolean {
+  const hasTime = move.outcome === undefined && Math.abs(context.nowMs - move.atMs) < ARRIVAL_MS;
+  return hasTime && departureOf(move, context) !== 'left';
 }
 
 /** Returns the new outcome of the move, or null if there is none (handover/outcome-settles). */
@@ -48,7 +49,7 @@ export function judgeMove(move: UserMove, context: ArrivalContext): MoveVerdict 
   const isSeen = reportOf(move.to, context)?.seen.includes(move.network) ?? false;
   // Browsers keep unused connections open for minutes.
   if (isSeen && (departure === 'left' || departure === 'silent')) return { outcome: 'arrived' };
-  if (move.outcome === 'failed' || isUnderWay(move, context.nowMs)) return null;
+  if (move.outcome === 'failed' || isUnderWay(move, context)) return null;
   if (departure === undefined || departure === 'left') return null;
   if (isUnavailable(move.from, context) || isUnavailable(move.to, context)) return null;
   // An offline site cannot see whether the users of an unused connection have reached its sibling.

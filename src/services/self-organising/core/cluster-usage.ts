@@ -44,8 +44,11 @@ export function clusterUsage(
     users.handoverOf(assignment),
     ready.map(({ usage }) => usage.handover),
   );
+  const { allowedCopies = 1 } = service.assignments?.get(assignment) ?? {};
   return {
-    users: users.unservedOf(service.key, assignment).slice(0, limits.reportedNetworks),
+    users: users
+      .unservedOf(service.key, assignment, allowedCopies)
+      .slice(0, limits.reportedNetworks),
     resources: meanUse(ready.map(({ usage }) => usage.resources)),
     ...(overload ? { overload } : {}),
     ...(ready.length === kept.length && ready.every(({ usage }) => usage.isIdle)

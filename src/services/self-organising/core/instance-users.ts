@@ -9,17 +9,17 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { networkOf } from '../../../core/base/networks.ts';
 import type { UserConnections, UserRoundTrip } from '../../../core/model/spec/self-organising.ts';
 import { HandoverWatch } from './handover-watch.ts';
-import { MovingWindow } from './moving-window.ts';
+import { UserLatency } from './user-latency.ts';
 
 export interface NetworkFigures {
   readonly users: number;
-  /** The mean of the users' median round trips. */
+  /** The mean of the users' latencies. */
   readonly latencyMs: number;
 }
 
 interface RoundTripsOfUser {
   readonly network: string | null;
-  readonly window: MovingWindow;
+  readonly latency: UserLatency;
 }
 
 /** A longer gap between two measurements means that the clock was adjusted or the machine slept. */
@@ -54,19 +54,19 @@ export class InstanceUsers {
 
   /**
    * Records a measurement. `startedChecks` is the number of health checks that have connected to
-   * the instance, including unfinished ones.
+   * the instance, including unfinished ones, and `limitMs` is the service's `latency`.
    */
-  measured(users: UserConnections, startedChecks: number, nowMs: number): void {
+  measured(users: UserConnections, startedChecks: number, limitMs: number, nowMs: number): void {
     const { connected, datagramProblem, roundTrips, senders = [] } = users;
     this.#connected = new Set(connected);
     const ofUsers = withoutChecks(roundTrips, startedChecks - this.#endedChecksBefore);
     for (const { address, latencyMs } of ofUsers) {
       let user = this.#roundTrips.get(address);
       if (user === undefined && this.#roundTrips.size < limits.measuredUsers) {
-        user = { network: networkOf(address), window: new MovingWindow() };
+        user = { network: networkOf(address), latency: new UserLatency() };
         this.#roundTrips.set(address, user);
       }
-      user?.window.add(latencyMs, nowMs);
+      user?.latency.add(latencyMs, limitMs, nowMs);
     }
     this.areConnected = senders.length > 0 || connected.length > startedChecks - this.#endedChecks;
     const sinceMs = nowMs - (this.#measuredAtMs ?? nowMs);
@@ -90,14 +90,19 @@ export class InstanceUsers {
     return this.#idleMs;
   }
 
+  /** Whether a user may be about to become slow. */
+  hasSuspect(nowMs: number): boolean {
+    return this.#roundTrips.values().some(({ latency }) => latency.isSuspect(nowMs));
+  }
+
   /** Aggregates, by network, the users whose round trips are known. */
   byNetwork(nowMs: number): ReadonlyMap<string, NetworkFigures> {
     const sums = new Map<string, { users: number; latencyMs: number }>();
-    for (const [address, { network, window }] of this.#roundTrips) {
+    for (const [address, { latency, network }] of this.#roundTrips) {
       const isConnected = this.#connected.has(address);
       // Accept a single sample from a user who has disconnected, because a short connection only
       // yields one or two round trips.
-      const latencyMs = window.median(nowMs, isConnected ? undefined : 1);
+      const latencyMs = latency.latencyMs(nowMs, isConnected ? undefined : 1);
       if (latencyMs === null && !isConnected) this.#roundTrips.delete(address);
       if (latencyMs === null || network === null) continue;
       const sum = sums.get(network) ?? { users: 0, latencyMs: 0 };

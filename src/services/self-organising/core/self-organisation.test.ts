@@ -1,11 +1,12 @@
 /** Self-organising services (the `self-organising/` invariants). */
 import { describe, expect, test } from 'vitest';
 import { gridOf } from '../../../core/capacity/grid.ts';
+import { mergeSummaries } from '../../../core/capacity/summaries.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
 import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
-import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { summary, TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { MUNICH, organised, running } from '../../../core/orchestrator/testing/users.ts';
 
 const GARCHING = { latitude: 48.249, longitude: 11.651 };
@@ -43,6 +44,10 @@ const slow = (network: string, latencyMs = 50): UsersOfNetwork => ({
   latencyMs,
   isSlow: true,
 });
+
+function namesOf(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `${prefix}${at + 1}`);
+}
 
 function movesIn({ core }: TestOrchestrator): string[] {
   const [service] = core.state.services.values();
@@ -194,8 +199,8 @@ describe('an idle instance', () => {
 
 test('clusters share max, and may use no more than their share (self-organising/at-most-max)', () => {
   const edge = site();
-  edge.cluster('bavaria', ['m1', 'm2'], MUNICH);
-  edge.cluster('brandenburg', ['p1', 'p2'], POTSDAM);
+  edge.cluster('bavaria', namesOf('m', 9), MUNICH);
+  edge.cluster('brandenburg', namesOf('p', 9), POTSDAM);
   edge.request(organised({ replicas: 2 }, { max: 10 }));
   const shares = () =>
     ['bavaria', 'brandenburg'].map((name) => {
@@ -294,7 +299,6 @@ test('the parent finds a better instance for users that a cluster reports, but n
 
 test('a cluster can use a larger share before its parent looks for another place', () => {
   const edge = site();
-  const clusters = ['bavaria', 'brandenburg'];
   edge.cluster('bavaria', ['m1', 'm2'], MUNICH);
   edge.cluster('brandenburg', ['p1'], POTSDAM);
   edge.request(organised({ placement: { near: MUNICH, policy: 'nearest' } }, { max: 2 }));
@@ -306,18 +310,43 @@ test('a cluster can use a larger share before its parent looks for another place
   const share = () => edge.core.state.instances.get('web-1')?.share;
   edge.report('bavaria', [running('web-1', usage)]);
   expect(share()).toBe(2);
-  edge.pass(4_000, ...clusters);
-  expect(share()).toBe(2);
-  // It has no use for it.
-  edge.pass(4_000, ...clusters);
+  // It has received the share, and still reports the users.
+  edge.report('bavaria');
   expect(share()).toBe(1);
+});
+
+test('a cluster keeps a larger share while it adds a copy', () => {
+  const edge = site();
+  edge.cluster('bavaria', ['m1', 'm2'], MUNICH);
+  edge.cluster('brandenburg', ['p1'], POTSDAM);
+  edge.request(organised({ placement: { near: MUNICH, policy: 'nearest' } }, { max: 2 }));
+  edge.report('bavaria', [running('web-1', { users: [slow(IN_POTSDAM)], copies: 1 })]);
+  edge.report('bavaria', [running('web-1', { copies: 1 })]);
+  edge.pass(10_000, 'bavaria', 'brandenburg');
+  expect([edge.core.state.instances.get('web-1')?.share, edge.on('brandenburg')]).toEqual([2, []]);
+});
+
+test('a share has only copies that nodes can run (self-organising/share-needs-node)', () => {
+  const edge = site();
+  const summaryOf = (...labels: readonly Record<string, string>[]) =>
+    mergeSummaries(labels.map((one, at) => summary(`m${at}`, one, edge.runtimes, MUNICH)));
+  const shareWith = (...labels: readonly Record<string, string>[]) => {
+    edge.report('bavaria', [], [], { summary: summaryOf(...labels) });
+    edge.pass(1_000, 'bavaria');
+    return edge.core.state.instances.get('web-1')?.share;
+  };
+  const gpu = { gpu: 'yes' };
+  edge.cluster('bavaria', ['m0'], MUNICH);
+  shareWith(gpu);
+  edge.request(organised({ placement: { labels: gpu } }, { max: 1_000 }));
+  expect([shareWith(gpu, {}, {}), shareWith(gpu, gpu, {}, gpu)]).toEqual([1, 3]);
 });
 
 test('a smaller max reduces the shares once, and counts after the clusters have confirmed', () => {
   const edge = site();
   const clusters = ['bavaria', 'brandenburg'];
-  edge.cluster('bavaria', ['m1', 'm2'], MUNICH);
-  edge.cluster('brandenburg', ['p1', 'p2'], POTSDAM);
+  edge.cluster('bavaria', namesOf('m', 9), MUNICH);
+  edge.cluster('brandenburg', namesOf('p', 9), POTSDAM);
   edge.request(organised({ replicas: 2 }, { max: 10 }));
   edge.pass(1_000, ...clusters);
   edge.request(organised({ replicas: 2 }, { max: 7 }));

@@ -118,7 +118,7 @@ class UserPlan {
     }
     this.#users.noteUnserved(
       service.key,
-      this.#hasNeeds ? [...this.#unserved.values()] : null,
+      this.#hasNeeds ? { users: [...this.#unserved.values()], max: this.#rules.max } : null,
       this.#plan.assignment?.id,
     );
   }
@@ -130,7 +130,7 @@ class UserPlan {
     const settled = new Map<string, string[]>();
     for (const move of latestMoves(service).values()) {
       const { from, network, to } = move;
-      if (isUnderWay(move, this.#nowMs)) this.#awaiting.add(to);
+      if (isUnderWay(move, context)) this.#awaiting.add(to);
       const verdict = judgeMove(move, context);
       if (!verdict) continue;
       if (verdict.outcome === 'failed' && !verdict.isPartial) this.#paused.add(network);

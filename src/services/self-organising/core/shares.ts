@@ -2,6 +2,10 @@
  * Decides how many copies of a self-organising service each cluster may run: its share of `max`. A
  * cluster adds and stops copies by itself, even while it is offline, so it gets its share in
  * advance (self-organising/at-most-max in self-organisation.ts).
+ *
+ * Invariants:
+ *  - self-organising/share-needs-node: A share grows only by copies for which the cluster's summary
+ *    has suitable nodes without a copy.
  */
 
 import { assignmentIdOf } from '../../../core/base/ids.ts';
@@ -10,11 +14,10 @@ import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isOnCluster } from '../../rollouts/core/site-updates.ts';
+import { findSpareNodes, type SpareNodes } from './spare-nodes.ts';
 
 /** After a cluster's share is reduced, it is not increased for this long. */
 const REDUCED_FOR_MS = 120_000;
-/** How long a cluster has to make use of an increased share. */
-const UNUSED_FOR_MS = 5_000;
 
 /**
  * How many more instances the service may have after the decisions so far
@@ -60,17 +63,22 @@ export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord
 }
 
 /**
- * Adjusts each cluster's share of `max`. A new cluster gets half of the free copies, and a cluster
- * that needs more gets half of the remainder. If `max` has been lowered, the shares shrink too.
+ * Adjusts each cluster's share of `max`. A cluster gets half of the free copies in advance, and half
+ * of the remainder when it needs more. If `max` has been lowered, the shares shrink too.
  */
 export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
   let free = countFree(plan, rules);
   let excess = countShared(plan, ({ share = 1 }) => share) - rules.max;
+  const spare = new Map<string | null, SpareNodes>();
+  const spareAt = (one: InstanceRecord) =>
+    spare.getOrInsertComputed(one.child, () => findSpareNodes(plan, one));
   for (const instance of plan.kept) {
     if (!isOnCluster(plan, instance) || plan.stopped.has(instance.id)) continue;
     const { share: before } = instance;
     const isTooMuch = before !== undefined && excess > 0;
-    const share = isTooMuch ? Math.max(1, before - excess) : nextShare(plan, instance, free);
+    const share = isTooMuch
+      ? Math.max(1, before - excess)
+      : nextShare(plan, instance, free, spareAt);
     if (share === before) continue;
     if (isTooMuch) excess -= before - share;
     free -= Math.max(0, share - mostCopiesOf(instance));
@@ -78,26 +86,36 @@ export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
   }
 }
 
-function nextShare(plan: ServicePlan, instance: InstanceRecord, free: number): number {
-  const { reducedAtMs = 0, share } = instance;
-  const half = Math.floor(Math.max(0, free) / 2);
-  if (share === undefined) return 1 + half;
-  const usage = plan.context.observations.reportOf(instance)?.usage;
+function nextShare(
+  { context }: ServicePlan,
+  instance: InstanceRecord,
+  free: number,
+  spareAt: (instance: InstanceRecord) => SpareNodes,
+): number {
+  const { reducedAtMs = Number.NEGATIVE_INFINITY, share = 1 } = instance;
   // The cluster's unused copies were just reclaimed, and it would not use them now either.
-  const wasJustReduced = Math.abs(plan.context.nowMs - reducedAtMs) < REDUCED_FOR_MS;
-  if (!usage || wasJustReduced || free <= 0) return share;
-  const needsMore = usage.users.length > 0 || usage.overload !== undefined;
-  return needsMore && (usage.copies ?? 1) >= share ? share + Math.min(free, 1 + half) : share;
+  if (free <= 0 || Math.abs(context.nowMs - reducedAtMs) < REDUCED_FOR_MS) return share;
+  const { copies = 1, overload, users = [] } = context.observations.reportOf(instance)?.usage ?? {};
+  const needsMore = (users.length > 0 || overload !== undefined) && copies >= share;
+  // self-organising/share-needs-node
+  if (needsMore && spareAt(instance).available > 0)
+    return share + Math.min(1 + Math.floor(free / 2), spareAt(instance).all);
+  // What the cluster already has counts towards its half, so repeated rounds add nothing.
+  const inAdvance = 1 + Math.floor((free + share - 1) / 2);
+  if (inAdvance <= share) return share;
+  return Math.max(share, Math.min(inAdvance, copies + spareAt(instance).all));
 }
 
-/** Whether the cluster's share was increased so recently that it may not have used it yet. */
-export function canAddCopies(
-  { context, decisions }: ServicePlan,
-  { id, raisedAtMs = Number.NEGATIVE_INFINITY, share = 1 }: InstanceRecord,
-): boolean {
+/**
+ * Whether the cluster has unused copies, and has not yet reported what it does with them. If it
+ * still reports users after it has received its share, it has no use for these copies.
+ */
+export function canAddCopies(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { id, share = 1 } = instance;
+  const { copies = 1 } = plan.context.observations.reportOf(instance)?.usage ?? {};
   return (
-    Math.abs(context.nowMs - raisedAtMs) < UNUSED_FOR_MS ||
-    decisions.some(
+    (share > copies && plan.mayReport(instance) && !hasReceivedShare(plan, instance)) ||
+    plan.decisions.some(
       (one) => one.do === 'setShare' && one.instance === id && (one.share ?? 1) > share,
     )
   );
@@ -126,15 +144,18 @@ export function takeBackCopies(plan: ServicePlan): void {
 export function confirmShares(plan: ServicePlan): void {
   const { observations } = plan.context;
   for (const instance of plan.kept) {
-    const { child, share = 1, unconfirmedShare } = instance;
-    if (unconfirmedShare === undefined || child === null || !observations.hasSession(child))
-      continue;
-    const version = observations.children.get(child)?.version ?? 0;
+    const { share = 1, unconfirmedShare } = instance;
+    if (unconfirmedShare === undefined || !observations.hasSession(instance.child ?? '')) continue;
     const report = observations.reportOf(instance);
     const copies = report?.usage?.copies ?? report?.copies?.present;
-    if (version >= assignedVersion(instance) && copies !== undefined && copies <= share)
+    if (hasReceivedShare(plan, instance) && copies !== undefined && copies <= share)
       plan.decisions.push({ do: 'confirmShare', instance: instance.id });
   }
+}
+
+function hasReceivedShare({ context }: ServicePlan, instance: InstanceRecord): boolean {
+  const { version = 0 } = context.observations.children.get(instance.child ?? '') ?? {};
+  return version >= assignedVersion(instance);
 }
 
 function isAddition({ assignment }: ServicePlan, decision: Decision): boolean {

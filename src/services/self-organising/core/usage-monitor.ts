@@ -5,7 +5,11 @@
 import type { AgentInput, EmitEffect } from '../../../core/agent/contract.ts';
 import { connectingChecksUnderWay } from '../../../core/agent/health.ts';
 import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
-import { MachineUseHistory, type OverloadLimits } from '../../../core/agent/machine-use.ts';
+import {
+  type MachineUse,
+  MachineUseHistory,
+  type OverloadLimits,
+} from '../../../core/agent/machine-use.ts';
 import type { Result } from '../../../core/base/result.ts';
 import {
   type HandoverOrder,
@@ -19,6 +23,8 @@ import { InstanceUsers } from './instance-users.ts';
 import { nextUsage } from './usage-report.ts';
 
 const EACH_MS = 1_000;
+/** The interval while a user may be becoming slow, so that three samples take less time. */
+const SUSPECT_EACH_MS = 400;
 
 export class UsageMonitor {
   readonly #instances: ReadonlyMap<string, InstanceOnNode>;
@@ -35,6 +41,8 @@ export class UsageMonitor {
   /** When the latest measurement began. */
   #latestMs = Number.NEGATIVE_INFINITY;
   #nextAtMs = Number.POSITIVE_INFINITY;
+  #hasSuspect = false;
+  #machineUse: { readonly use: MachineUse; readonly atMs: number } | null = null;
 
   constructor(
     { instances, emit }: { instances: ReadonlyMap<string, InstanceOnNode>; emit: EmitEffect },
@@ -70,7 +78,8 @@ export class UsageMonitor {
     }
     // A health check in progress would look like a user, so it is given time to finish.
     const delayMs = instances.some((one) => connectingChecksUnderWay(one) > 0) ? EACH_MS : 0;
-    const waitMs = this.#latestMs + EACH_MS + delayMs - nowMs;
+    const waitMs =
+      this.#latestMs + (this.#hasSuspect ? SUSPECT_EACH_MS : EACH_MS) + delayMs - nowMs;
     // If the clock was set back, do not wait.
     if (waitMs > 0 && nowMs >= this.#latestMs) {
       this.#nextAtMs = nowMs + waitMs;
@@ -95,7 +104,14 @@ export class UsageMonitor {
 
   measured(input: Extract<AgentInput, { type: 'usageMeasured' }>, nowMs: number): void {
     this.#isMeasuring = false;
-    const machine = this.#machine.measured(input.resources, nowMs);
+    this.#hasSuspect = false;
+    // Additional measurements would give a brief peak of load more weight in its median.
+    if (!this.#machineUse || Math.abs(this.#latestMs - this.#machineUse.atMs) >= EACH_MS)
+      this.#machineUse = {
+        use: this.#machine.measured(input.resources, nowMs),
+        atMs: this.#latestMs,
+      };
+    const machine = this.#machineUse.use;
     for (const [id, measured] of input.users) {
       const instance = this.#instances.get(id);
       const rules = instance?.assignment.spec.selfOrganising;
@@ -103,7 +119,8 @@ export class UsageMonitor {
       if (!instance?.users || !rules) continue;
       const { users } = instance;
       if (measured.ok) {
-        users.measured(measured.value, startedChecksOf(instance), nowMs);
+        users.measured(measured.value, startedChecksOf(instance), rules.latency ?? Infinity, nowMs);
+        this.#hasSuspect ||= users.hasSuspect(nowMs);
         instance.withdrawal?.usersMeasured(nowMs, users.areConnected);
       } else users.notMeasured();
       if (!instance.isReady) continue;

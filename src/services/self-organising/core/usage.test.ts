@@ -145,6 +145,43 @@ describe('the latency of a user', () => {
   });
 });
 
+describe('a user who has been fast for 10 s, with a limit of 50 ms,', () => {
+  const fastNode = () =>
+    new UsedNode({ latency: '50ms' }).measure(10, connected({ '10.0.0.1': 2 }));
+
+  test.each([
+    ['is slow after three samples far above it', [200, 200, 200], 3],
+    ['is slow after three samples that rise', [55, 70, 85], 3],
+    ['is slow by the median if it is just above it', Array(6).fill(60), 6],
+    ['is not slow after two samples', [200, 200, 2, 200, 200], 0],
+    ['is not slow while the kernel smooths one outlier away', [200, 175, 153, 134], 0],
+  ])('%s', (_, samples, count) => {
+    const node = fastNode();
+    const isSlow = (ms: number) => node.measure(1, connected({ '10.0.0.1': ms })).usage?.users[0];
+    expect(samples.findIndex(isSlow) + 1).toBe(count);
+  });
+
+  test('is not slow after one measurement of three connections', () => {
+    const one = connected({ '10.0.0.1': 200 });
+    const roundTrips = Array(3).fill(one.roundTrips).flat();
+    expect(fastNode().measure(1, { ...one, roundTrips }).usage?.users).toEqual([]);
+  });
+
+  test('is measured more often only until it counts as slow', () => {
+    const { node } = fastNode();
+    const users = new Map([[ID, ok(connected({ '10.0.0.1': 200 }))]]);
+    const timesMs: number[] = [];
+    for (let passedMs = 0; passedMs <= 3_000; passedMs += 100) {
+      if (node.effects.splice(0).some(({ type }) => type === 'measureUsage')) {
+        timesMs.push(passedMs);
+        node.step({ type: 'usageMeasured', resources: QUIET, users });
+      }
+      node.pass(100);
+    }
+    expect(timesMs).toEqual([0, 400, 800, 1_800, 2_800]);
+  });
+});
+
 describe('a report stays the same object, so that nothing is sent,', () => {
   it.each([
     ['while a latency changes by less than a quarter', { '10.0.0.1': 50 }, { '10.0.0.1': 60 }],

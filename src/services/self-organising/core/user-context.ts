@@ -1,18 +1,31 @@
+import { isEqual } from '../../../core/base/equal.ts';
 import { type HandoverOrder, NO_HANDOVER } from '../../../core/model/messages/handover.ts';
 import type { CapacityGrid, UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
+import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
+
+/** The users for whom nothing better was found, with at most `max` instances. */
+interface UnservedUsers {
+  readonly users: readonly UsersOfNetwork[];
+  readonly max: number;
+}
 
 export class UserContext {
   readonly positionOf: (network: string) => Position | null;
+  readonly #feed: Pick<ChangeFeed, 'assignmentChanged'>;
   /**
    * The unserved users by service, and then by assignment. Only services with slow users or
    * overloaded machines have an entry.
    */
-  readonly #unserved = new Map<string, Map<string | undefined, readonly UsersOfNetwork[]>>();
+  readonly #unserved = new Map<string, Map<string | undefined, UnservedUsers>>();
   readonly #siblings = new Map<string, CapacityGrid>();
   readonly #handovers = new Map<string, HandoverOrder>();
 
-  constructor(positionOf: (network: string) => Position | null = () => null) {
+  constructor(
+    feed: Pick<ChangeFeed, 'assignmentChanged'>,
+    positionOf: (network: string) => Position | null = () => null,
+  ) {
+    this.#feed = feed;
     this.positionOf = positionOf;
   }
 
@@ -38,9 +51,13 @@ export class UserContext {
     this.#handovers.set(assignment, order);
   }
 
-  /** The users for whom nothing better was found. A cluster reports them to its parent. */
-  unservedOf(service: string, assignment: string): readonly UsersOfNetwork[] {
-    return this.#unserved.get(service)?.get(assignment) ?? [];
+  /**
+   * The users that a cluster reports to its parent. The parent takes them as the response to a
+   * larger share, so there are none until a round has tried to use that share.
+   */
+  unservedOf(service: string, assignment: string, share: number): readonly UsersOfNetwork[] {
+    const { max = 0, users = [] } = this.#unserved.get(service)?.get(assignment) ?? {};
+    return max < share ? [] : users;
   }
 
   /**
@@ -48,14 +65,12 @@ export class UserContext {
    * service with an entry is reconciled again as time passes, because its next step may be waiting
    * for a back-off.
    */
-  noteUnserved(
-    service: string,
-    unserved: readonly UsersOfNetwork[] | null,
-    assignment?: string,
-  ): void {
+  noteUnserved(service: string, unserved: UnservedUsers | null, assignment?: string): void {
     const known = this.#unserved.get(service);
+    if (isEqual(known?.get(assignment) ?? null, unserved)) return;
     if (unserved) this.#unserved.set(service, (known ?? new Map()).set(assignment, unserved));
     else if (known?.delete(assignment) && known.size === 0) this.#unserved.delete(service);
+    if (assignment !== undefined) this.#feed.assignmentChanged(assignment);
   }
 
   get servicesWithNeeds(): Iterable<string> {

@@ -47,7 +47,7 @@ export function serviceUsersView(
     }),
     moves: (service.moves ?? []).slice(-MOVES_SHOWN).map((move) => {
       const { outcome, ...shown } = move;
-      const isMoving = latest.get(move.network) === move && isUnderWay(move, context.nowMs);
+      const isMoving = latest.get(move.network) === move && isUnderWay(move, context);
       return { ...shown, state: outcome ?? (isMoving ? 'moving' : 'unconfirmed') };
     }),
     failedMoves: failures.slice(-MOVES_SHOWN).map((failed) => {

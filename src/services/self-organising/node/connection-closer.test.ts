@@ -14,12 +14,19 @@ const ANSWERED: ConnectionActivity = {
   hasQueuedData: false,
 };
 
-/** An instance with two users, who reconnect at once. One of them has been moved. */
-async function run(seconds: number, activity: Partial<ConnectionActivity>, isProxied = false) {
+interface Options {
+  readonly isProxied?: true;
+  /** The measurement after which the user is moved, and the one that sees its first connection. */
+  readonly movedAt?: number;
+  readonly openedAt?: number;
+}
+
+/** An instance with two users, who reconnect at once. One of them is moved. */
+async function run(seconds: number, activity: Partial<ConnectionActivity>, options: Options = {}) {
+  const { isProxied, movedAt = 0, openedAt } = options;
   const clock = new VirtualClock(0);
   const movedUsers = new MovedUsers();
   const moves = [{ network: '10.1.0.0/24', address: '10.9.0.1', port: 80 }];
-  movedUsers.set('web-1', { instance: null, moves });
   const closed: { address: string; atMs: number }[] = [];
   const connectionOf = (address: string) => ({
     id: closed.length,
@@ -33,7 +40,10 @@ async function run(seconds: number, activity: Partial<ConnectionActivity>, isPro
   const closer = new ConnectionCloser({ clock, loadUserSockets, movedUsers });
   let problem: string | undefined;
   for (let second = 0; second < seconds; second += 1) {
-    problem = await closer.update('web-1', { pid: 1, ports: [80] }, [MOVED, OTHER]);
+    const opened = { address: MOVED, latencyMs: 100, isNew: true } as const;
+    const users = { connected: [MOVED, OTHER], roundTrips: second === openedAt ? [opened] : [] };
+    problem = await closer.update('web-1', { pid: 1, ports: [80] }, users);
+    if (second === movedAt) movedUsers.set('web-1', { instance: null, moves });
     clock.advance(1_000);
   }
   return { closed, problem };
@@ -53,13 +63,23 @@ test.each([
   expect((await run(2, activity)).closed).toHaveLength(count);
 });
 
+test.each([
+  ['long before the move', 0, [10, 15, 21]],
+  ['3 s before the move', 7, [10, 12, 15, 21]],
+])('a user who connected %s is cut off again when DNS has expired', async (_, openedAt, times) => {
+  const { closed } = await run(22, {}, { movedAt: 10, openedAt });
+  expect(closed.map(({ atMs }) => Math.floor(atMs / 1_000))).toEqual(times);
+});
+
 test('a moved user who always comes back is cut off every 6 s, for 5 minutes', async () => {
   const { closed } = await run(900, {});
   expect(new Set(closed.map(({ address }) => address))).toEqual(new Set([MOVED]));
-  expect(closed).toHaveLength(50);
+  expect(closed).toHaveLength(51);
   expect(closed.at(-1)?.atMs).toBeLessThan(300_000);
 });
 
 test('moved users whose sockets the instance does not have are reported', async () => {
-  expect((await run(10, {}, true)).problem).toMatch(/docker-proxy or a published port/);
+  expect((await run(10, {}, { isProxied: true })).problem).toMatch(
+    /docker-proxy or a published port/,
+  );
 });

@@ -1,10 +1,12 @@
 /**
  * Closes the connections of moved users between two requests, for `handover: close` (ADR 0074). The
- * connections are listed with each measurement, and then checked often enough to catch the moment
- * after a response.
+ * connections are listed with each move and each measurement, and then checked often enough to
+ * catch the moment after a response.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { networkOf } from '../../../core/base/networks.ts';
+import { DNS_TTL_MS } from '../../../core/model/messages/handover.ts';
+import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ListeningProcess } from '../../../ports/runtime.ts';
 import type { ConnectionFinder, OwnConnection, UserSockets } from '../../../ports/user-sockets.ts';
@@ -12,7 +14,7 @@ import { isBetweenRequests } from '../core/quiet-connections.ts';
 import type { MovedUsers } from './moved-users.ts';
 
 const CHECK_EACH_MS = 50;
-/** A user who comes back keeps the new connection for this long, because connecting is slow. */
+/** A user who ignores the TTL keeps each new connection this long, because connecting is slow. */
 const NEW_CONNECTION_MS = 5_000;
 /** Users who still come back after this time will not leave, so they are left in peace. */
 const GIVE_UP_MS = 300_000;
@@ -21,16 +23,31 @@ const PROXIED_MS = 5_000;
 
 export interface ConnectionCloserComponents {
   readonly clock: Clock;
-  readonly movedUsers: Pick<MovedUsers, 'of'>;
+  readonly movedUsers: Pick<MovedUsers, 'of' | 'watch'>;
   readonly loadUserSockets: () => Promise<Pick<UserSockets, 'findConnections'>>;
+}
+
+interface MovedNetwork {
+  readonly movedAtMs: number;
+  /**
+   * When cached DNS responses with the old address have expired: first the one that the users last
+   * connected with, and then any that was sent before the move.
+   */
+  readonly expiries: readonly number[];
 }
 
 interface ClosingInstance {
   readonly pid: number;
   readonly finder: ConnectionFinder;
-  /** Since when each network has been moved, and from when each connection may be closed. */
-  networks: ReadonlyMap<string, number>;
+  readonly unwatch: () => void;
+  /** The addresses of the instance's users. */
+  connected: readonly string[];
+  /** When each network last opened a connection, if that was within the TTL. */
+  readonly openedAtMs: Map<string | null, number>;
+  networks: ReadonlyMap<string | null, MovedNetwork>;
+  /** From when each connection may be closed. */
   connections: ReadonlyMap<number, number>;
+  listedAtMs: number;
   due: readonly OwnConnection[];
   /** When the instance last had the socket of a moved user, or had no moved user. */
   ownAtMs: number;
@@ -47,19 +64,24 @@ export class ConnectionCloser {
   }
 
   /**
-   * Finds the connections to close. `connected` has the addresses of the instance's users. Returns
-   * why connections cannot be closed, if so, and never rejects.
+   * Finds the connections to close. Returns why connections cannot be closed, if so, and never
+   * rejects.
    */
   async update(
     id: string,
     found: ListeningProcess,
-    connected: readonly string[],
+    { connected, roundTrips }: UserConnections,
   ): Promise<string | undefined> {
     try {
       const known = this.#instances.get(id);
       const instance = known?.pid === found.pid ? known : await this.#open(id, found);
-      this.#list(id, instance, connected);
-      this.#checkSoon();
+      const nowMs = this.#components.clock.elapsedMs();
+      for (const [network, atMs] of instance.openedAtMs)
+        if (nowMs - atMs >= DNS_TTL_MS) instance.openedAtMs.delete(network);
+      for (const { address, isNew } of roundTrips)
+        if (isNew) instance.openedAtMs.set(networkOf(address), nowMs);
+      instance.connected = connected;
+      this.#list(id, instance);
       return instance.problem;
     } catch (error) {
       this.#close(id);
@@ -75,14 +97,19 @@ export class ConnectionCloser {
   }
 
   async #open(id: string, found: ListeningProcess): Promise<ClosingInstance> {
+    const { clock, loadUserSockets, movedUsers } = this.#components;
     this.#close(id);
     const instance: ClosingInstance = {
       pid: found.pid,
-      finder: (await this.#components.loadUserSockets()).findConnections(found),
+      finder: (await loadUserSockets()).findConnections(found),
+      unwatch: movedUsers.watch(id, () => attempt(instance, () => this.#list(id, instance))),
+      connected: [],
+      openedAtMs: new Map(),
       networks: new Map(),
       connections: new Map(),
+      listedAtMs: clock.elapsedMs(),
       due: [],
-      ownAtMs: this.#components.clock.elapsedMs(),
+      ownAtMs: clock.elapsedMs(),
       problem: undefined,
     };
     this.#instances.set(id, instance);
@@ -90,32 +117,40 @@ export class ConnectionCloser {
   }
 
   #close(id: string): void {
+    this.#instances.get(id)?.unwatch();
     this.#instances.get(id)?.finder.close();
     this.#instances.delete(id);
   }
 
-  #list(id: string, instance: ClosingInstance, connected: readonly string[]): void {
+  #list(id: string, instance: ClosingInstance): void {
     const { clock, movedUsers } = this.#components;
     const nowMs = clock.elapsedMs();
-    const networks = new Map(
-      movedUsers
-        .of(id)
-        .moves.map(({ network }) => [network, instance.networks.get(network) ?? nowMs]),
-    );
-    const movedAtMs = (address: string) => networks.get(networkOf(address) ?? '') ?? -Infinity;
-    const isMoved = (address: string) => nowMs - movedAtMs(address) < GIVE_UP_MS;
-    const hasMoved = networks.size > 0 && connected.some(isMoved);
+    const networks = new Map<string | null, MovedNetwork>();
+    for (const { network } of movedUsers.of(id).moves) {
+      const resolvedAtMs = [instance.openedAtMs.get(network) ?? nowMs, nowMs];
+      const moved = { movedAtMs: nowMs, expiries: resolvedAtMs.map((atMs) => atMs + DNS_TTL_MS) };
+      networks.set(network, instance.networks.get(network) ?? moved);
+    }
+    const isMoved = (address: string) =>
+      nowMs - (networks.get(networkOf(address))?.movedAtMs ?? -Infinity) < GIVE_UP_MS;
+    const hasMoved = networks.size > 0 && instance.connected.some(isMoved);
     const own = hasMoved ? instance.finder.list(isMoved) : [];
-    const dueAtMs = ({ address, id: socket }: OwnConnection) =>
-      instance.connections.get(socket) ??
-      (movedAtMs(address) === nowMs ? nowMs : nowMs + NEW_CONNECTION_MS);
+    const dueAtMs = ({ address, id: socket }: OwnConnection) => {
+      const known = instance.networks.get(networkOf(address));
+      if (!known) return nowMs;
+      // The user has come back since the last listing, and may have had a cached response then.
+      const expiry = known.expiries.find((atMs) => atMs > instance.listedAtMs);
+      return instance.connections.get(socket) ?? expiry ?? nowMs + NEW_CONNECTION_MS;
+    };
     instance.due = own.filter((one) => dueAtMs(one) <= nowMs).slice(0, limits.closedConnections);
     instance.connections = new Map(own.map((one) => [one.id, dueAtMs(one)]));
     instance.networks = networks;
+    instance.listedAtMs = nowMs;
     if (own.length > 0 || !hasMoved) instance.ownAtMs = nowMs;
     if (nowMs - instance.ownAtMs >= PROXIED_MS)
       instance.problem = 'users connect through docker-proxy or a published port';
     else if (networks.size === 0) instance.problem = undefined;
+    this.#checkSoon();
   }
 
   #checkSoon(): void {
@@ -124,14 +159,20 @@ export class ConnectionCloser {
     this.#cancelCheck = this.#components.clock.startTimer(CHECK_EACH_MS, () => {
       this.#cancelCheck = null;
       for (const instance of this.#instances.values())
-        try {
+        attempt(instance, () => {
           instance.due = instance.due.filter((one) => !one.closeIf(isBetweenRequests));
-        } catch (error) {
-          instance.due = [];
-          instance.problem = problemOf(error);
-        }
+        });
       this.#checkSoon();
     });
+  }
+}
+
+function attempt(instance: ClosingInstance, step: () => void): void {
+  try {
+    step();
+  } catch (error) {
+    instance.due = [];
+    instance.problem = problemOf(error);
   }
 }
 

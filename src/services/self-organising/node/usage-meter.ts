@@ -122,7 +122,7 @@ export class UsageMeter {
     // The next measurement reports it if the process cannot be found any more.
     const found = await this.#listenerOf(assignment, 'tcp').catch(() => null);
     if (!found) return users;
-    const closeProblem = await this.#closer.update(assignment.id, found, users.connected);
+    const closeProblem = await this.#closer.update(assignment.id, found, users);
     return { ...users, closeProblem };
   }
 
