@@ -49,6 +49,7 @@ import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import { RollbackCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { addOccupiedClusters } from '../../self-organising/core/spare-nodes.ts';
 import {
   excludeLackingChildren,
   pathOfChild,
@@ -288,7 +289,10 @@ export class Placer {
 
   #search(search: Search): Found {
     const { request, spec } = search;
-    const impaired = findImpaired(this.#candidates.unhealthy(), spec, 'faults-and-warnings');
+    const warned = findImpaired(this.#candidates.unhealthy(), spec, 'faults-and-warnings');
+    const demandOf = (own: ServiceSpec) => this.demandOf(request.service, own).demand;
+    const context = { observations: this.#observed, state: this.#state, demandOf };
+    const impaired = addOccupiedClusters(context, spec, request, warned);
     const faulty = findImpaired(this.#candidates.unhealthy(), spec, 'faults');
     let found = this.#find(search, impaired);
     if (!found.ok && impaired.size > faulty.size && !this.#isPreparing)

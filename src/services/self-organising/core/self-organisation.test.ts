@@ -326,6 +326,17 @@ test('a cluster keeps a larger share while it adds a copy', () => {
   expect([edge.core.state.instances.get('web-1')?.share, edge.on('brandenburg')]).toEqual([2, []]);
 });
 
+test('a new instance skips a nearer cluster that runs the service on all nodes', () => {
+  const edge = site();
+  edge.cluster('munich', ['m1'], MUNICH);
+  edge.cluster('garching', ['g1'], GARCHING);
+  edge.request(organised({ replicas: 2 }));
+  edge.cluster('potsdam', ['p1'], POTSDAM);
+  const users = [{ network: IN_MUNICH, users: 1, latencyMs: 5 }];
+  edge.report('munich', [running(edge.on('munich')[0] ?? '', { users, overload: 'cpu' })]);
+  expect(['munich', 'garching', 'potsdam'].map((name) => edge.on(name).length)).toEqual([1, 1, 1]);
+});
+
 test('a share has only copies that nodes can run (self-organising/share-needs-node)', () => {
   const edge = site();
   const summaryOf = (...labels: readonly Record<string, string>[]) =>

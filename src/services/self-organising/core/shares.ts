@@ -69,9 +69,11 @@ export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord
 export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
   let free = countFree(plan, rules);
   let excess = countShared(plan, ({ share = 1 }) => share) - rules.max;
-  const spare = new Map<string | null, SpareNodes>();
-  const spareAt = (one: InstanceRecord) =>
-    spare.getOrInsertComputed(one.child, () => findSpareNodes(plan, one));
+  const spare = new Map<string, SpareNodes>();
+  const spareAt = ({ child }: InstanceRecord) =>
+    spare.getOrInsertComputed(child ?? '', (name) =>
+      findSpareNodes(plan.context, plan.service.key, plan.spec, name),
+    );
   for (const instance of plan.kept) {
     if (!isOnCluster(plan, instance) || plan.stopped.has(instance.id)) continue;
     const { share: before } = instance;

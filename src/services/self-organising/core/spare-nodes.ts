@@ -5,10 +5,16 @@
  */
 import { includeUnavailable } from '../../../core/capacity/summaries.ts';
 import { fits } from '../../../core/capacity/vectors.ts';
-import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { NO } from '../../../core/placement/constraints.ts';
-import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import type { Demand } from '../../../core/placement/requirement.ts';
+import type { PlacementRequest } from '../../scheduling/core/placer.ts';
 import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
+
+interface SpareNodesContext extends Pick<ViewContext, 'observations' | 'state'> {
+  readonly demandOf: (spec: ServiceSpec) => Demand;
+}
 
 export interface SpareNodes {
   /** Including nodes that are full, offline or cordoned, which may change without the parent. */
@@ -17,13 +23,34 @@ export interface SpareNodes {
   readonly available: number;
 }
 
+/**
+ * Adds the clusters without a spare node to the children that are tried last for a new copy near
+ * users, because each refusal keeps these users waiting for a round trip.
+ */
+export function addOccupiedClusters(
+  context: SpareNodesContext,
+  spec: ServiceSpec,
+  { addition, replaces, service }: PlacementRequest,
+  triedLast: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  if (!spec.selfOrganising || !addition?.near || replaces) return triedLast;
+  const { state } = context;
+  const occupied = [...new Set(state.instancesOf(service).map(({ child }) => child ?? ''))]
+    .filter((child) => state.children.get(child)?.record.kind === 'cluster')
+    .filter((child) => findSpareNodes(context, service, spec, child).all === 0)
+    .map((child) => [child, 'runs the service on all suitable nodes'] as const);
+  return new Map([...occupied, ...triedLast]);
+}
+
 export function findSpareNodes(
-  { context, service, spec }: ServicePlan,
-  { child }: InstanceRecord,
+  context: SpareNodesContext,
+  service: string,
+  spec: ServiceSpec,
+  child: string,
 ): SpareNodes {
   const { observations, state } = context;
-  const summary = observations.children.get(child ?? '')?.summary;
-  if (child === null || !summary) return { all: 0, available: 0 };
+  const summary = observations.children.get(child)?.summary;
+  if (!summary) return { all: 0, available: 0 };
   const { constraints, need, node } = context.demandOf(
     specForPlacement(spec, pathOfChild(state, child)),
   );
@@ -39,7 +66,7 @@ export function findSpareNodes(
   }
   let all = node === null ? suitable : Math.min(suitable, 1);
   for (const one of state.instancesOn(child))
-    if (one.service === service.key && one.leaving === null)
+    if (one.service === service && one.leaving === null)
       all -= observations.reportOf(one)?.usage?.copies ?? 1;
   all = Math.max(0, all);
   return { all, available: Math.min(all, available) };
