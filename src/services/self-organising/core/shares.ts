@@ -63,8 +63,8 @@ export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord
 }
 
 /**
- * Adjusts each cluster's share of `max`. A cluster gets half of the free copies in advance, and half
- * of the remainder when it needs more. If `max` has been lowered, the shares shrink too.
+ * Adjusts each cluster's share of `max`. A cluster gets half of the free copies in advance, and
+ * half of the remainder when it needs more. If `max` has been lowered, the shares shrink too.
  */
 export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
   let free = countFree(plan, rules);
