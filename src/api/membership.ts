@@ -29,8 +29,7 @@ export function authenticatedPeer<Peer extends { readonly name: string }>(
   { raw, headers }: FastifyRequest,
   authenticator: Authenticator<Peer>,
 ): Peer {
-  // Refuse forwarded requests, because they carry the certificate of the forwarding replica rather
-  // than the client's.
+  // Refuse forwarded requests, because the client's certificate is not forwarded.
   if (headers[FORWARDED_HEADER] !== undefined) throw new CodedError('not_leading');
   const peer = authenticator.peerOf(raw.socket);
   if (peer === null)

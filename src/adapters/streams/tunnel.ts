@@ -48,13 +48,13 @@ export class Tunnel {
   }
 
   /** Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. */
-  static async request(connection: Duplex, host: string): Promise<Tunnel> {
+  static async request(connection: Duplex, host: string, path = TUNNEL_PATH): Promise<Tunnel> {
     const signal = AbortSignal.timeout(limits.tunnelOpenMs);
     const headers = { host, connection: 'Upgrade', upgrade: PROTOCOL };
     try {
       const response = await sendRequest({
         to: { connection },
-        path: TUNNEL_PATH,
+        path,
         headers,
         signal,
       });
@@ -79,6 +79,24 @@ export class Tunnel {
     headers: StreamHeaders,
     timeoutMs: number = limits.tunnelOpenMs,
   ): Promise<OpenedStream> {
+    const stream = this.#request(headers);
+    const response = await this.#readResponse(stream, timeoutMs);
+    // TLS and HTTP would wait forever on a stream that has already closed.
+    if (stream.destroyed) throw closedError(stream);
+    return { stream, headers: response };
+  }
+
+  /**
+   * Like `open`, but saves a round trip, because the stream carries data before it is accepted. A
+   * refusal closes the stream. Throws a `CodedError`.
+   */
+  openAtOnce(headers: StreamHeaders): TunnelStream {
+    const stream = this.#request(headers);
+    this.#readResponse(stream, limits.tunnelOpenMs).catch(() => undefined);
+    return stream;
+  }
+
+  #request(headers: StreamHeaders): TunnelStream {
     const json = JSON.stringify(headers);
     // The other end would close the whole tunnel.
     if (Buffer.byteLength(json) > limits.tunnelHeaderBytes)
@@ -90,10 +108,7 @@ export class Tunnel {
       throw new CodedError('limit_reached', `a tunnel has at most ${limits.tunnelStreams} streams`);
     this.#multiplexer.send(FRAME.open, stream.id, json);
     if (stream.id === LAST_STREAM_ID) this.end();
-    const response = await this.#readResponse(stream, timeoutMs);
-    // TLS and HTTP would wait forever on a stream that has already closed.
-    if (stream.destroyed) throw closedError(stream);
-    return { stream, headers: response };
+    return stream;
   }
 
   /** Accepts no new streams, and closes after the last one. */

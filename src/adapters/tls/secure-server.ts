@@ -116,6 +116,11 @@ export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused
   return replicaOf(certificate.subjectAltName) ?? { refused: 'it does not identify a replica' };
 }
 
+/** Also the client's own address if another replica has forwarded the request. */
+export function clientAddressOf({ socket }: IncomingMessage): string {
+  return (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
+}
+
 /** Whether the client has a valid certificate of this authority, for a child or a replica. */
 export function isCertified(socket: unknown): boolean {
   // Membership is not checked here, so a former member counts as certified until its certificate
@@ -282,6 +287,13 @@ export class SecureServer {
   /** Serves this stream like a new connection at the port. */
   serve(stream: Duplex): void {
     this.server.emit('connection', stream);
+  }
+
+  /** Serves a stream that carries plain HTTP from a client with this address and no certificate. */
+  serveHttp(stream: Duplex, remoteAddress: string): void {
+    const connection = Object.assign(stream, { remoteAddress });
+    if (this.#admit(connection)) this.server.emit('secureConnection', connection);
+    else connection.destroy();
   }
 
   /**

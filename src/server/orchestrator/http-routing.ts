@@ -1,8 +1,8 @@
 /** Connects HTTP requests to the `RequestRouter`, which decides which replica handles them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type LeaderForwarding, refuse } from '../../adapters/tls/leader-forwarding.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { RequestRouter } from '../../drivers/replica/request-router.ts';
+import { type LeaderForwarding, refuse } from '../replica/leader-forwarding.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { SoleNode } from './dial-child.ts';
 
@@ -68,7 +68,7 @@ export class HttpRouting {
     const { core, group, forwarding, router } = this.#components;
     router.groupChanged();
     const leader = core.leads ? 'self' : group.leader ? group.dialUrl(group.leader) : '';
-    if (leader !== this.#leader) forwarding.reset();
+    if (leader !== this.#leader) forwarding.abortRequests();
     this.#leader = leader;
   }
 

@@ -1,7 +1,8 @@
 /**
  * Handles the connections that the TLS port accepts besides HTTP requests: uplinks of children,
- * streams that children dial back, and tunnels for service connections. With on-demand leadership,
- * it also accepts streams from other replicas to children that are linked to this one.
+ * streams that children dial back, and tunnels for service connections and forwarded requests. With
+ * on-demand leadership, it also accepts streams from other replicas to children that are linked to
+ * this one.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -12,8 +13,8 @@ import { BypassGate, type ExpectBypass, setBypassSource } from '../../adapters/s
 import { REPLICA_STREAMS_PATH, STREAMS_PATH } from '../../adapters/streams/dial-back.ts';
 import { join } from '../../adapters/streams/join.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
-import { clientAddressOf } from '../../adapters/tls/client-address.ts';
 import {
+  clientAddressOf,
   mayBeForged,
   peerOf,
   refuseUpgrade,
@@ -37,6 +38,7 @@ import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { MachineGate } from '../../services/enrolment/node/machine-gate.ts';
+import { serveForwarded } from '../replica/leader-forwarding.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
 import type { RejectionLog } from './rejection-log.ts';
@@ -75,6 +77,7 @@ export function serveUpgrades(
   });
 
   group.serve(server, (reason, subject) => rejections.add(reason, subject));
+  serveForwarded(server, (id) => components.core.state.replicas.has(id));
 
   server.onUpgrade('/mqtt', (request, socket, head) => {
     const admit = () => admitChild(components, isOnDemand, request, socket, matchesRecord);

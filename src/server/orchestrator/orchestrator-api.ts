@@ -5,10 +5,8 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { call } from '../../adapters/tls/call.ts';
-import { clientAddressOf } from '../../adapters/tls/client-address.ts';
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
-import { LeaderForwarding } from '../../adapters/tls/leader-forwarding.ts';
-import { isCertified } from '../../adapters/tls/secure-server.ts';
+import { clientAddressOf, isCertified } from '../../adapters/tls/secure-server.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
 import { type ApiServer, createApi } from '../../api/api.ts';
@@ -25,6 +23,7 @@ import type { Logger } from '../../ports/logger.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
+import { LeaderForwarding } from '../replica/leader-forwarding.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { completeOidc } from '../up/oidc-settings.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
@@ -183,7 +182,7 @@ export class OrchestratorApi implements Subsystem {
       () => this.#backend.deletions.stop(),
       () => this.#router?.close(),
       () => this.#api?.close(),
-      () => this.#forwarding.reset(),
+      () => this.#forwarding.close(),
     ]);
   }
 

@@ -4,7 +4,6 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { refuse } from '../../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
 import { isMember, matchesRecord } from '../../core/model/messages/membership.ts';
@@ -13,6 +12,7 @@ import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator
 import { asRequest } from '../../io/web-socket-proxy.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { TrafficMeter } from '../../services/links/node/traffic-meter.ts';
+import { refuse } from '../replica/leader-forwarding.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { followsOwnAddress, parseListen, portUrl } from '../up/listen.ts';

@@ -24,10 +24,10 @@ export type ProposalFate = 'never' | 'unknown';
 /** In the response of a follower: the URL of the leader, if it is known. */
 export const LEADER_HEADER = 'tendril-leader';
 
-/**
- * In a forwarded request: the names of the replicas that forwarded it. The connection has their
- * certificate, not that of the client.
- */
+/** Where a replica opens the tunnel that carries the requests that it forwards. */
+export const FORWARDING_PATH = '/v1/replicas/forwarding';
+
+/** In a forwarded request: the names of the replicas that forwarded it. */
 export const FORWARDED_HEADER = 'tendril-forwarded-by';
 
 /**

@@ -6,23 +6,34 @@ import type { RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { rawRequest } from '../../../test/rig/raw-request.ts';
-import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import { Authority, makeAuthority } from '../../adapters/tls/authority.ts';
+import { makeCertificateRequest, makeKey } from '../../adapters/tls/certificate-request.ts';
+import { type ChildIdentity, dialAnyReplicaOptions } from '../../adapters/tls/dial.ts';
+import { clientAddressOf, replicaPeerOf, SecureServer } from '../../adapters/tls/secure-server.ts';
+import {
+  FORWARDED_HEADER,
+  FORWARDING_PATH,
+  LEADER_HEADER,
+} from '../../core/model/messages/leadership.ts';
 import type { LeaderAddress } from '../../core/raft/membership.ts';
-import { Authority, makeAuthority } from './authority.ts';
-import { makeCertificateRequest, makeKey } from './certificate-request.ts';
-import type { ChildIdentity } from './dial.ts';
-import { LeaderForwarding } from './leader-forwarding.ts';
-import { SecureServer } from './secure-server.ts';
+import { dial } from '../../io/dial.ts';
+import { sendRequest } from '../../io/http-client.ts';
+import { LeaderForwarding, serveForwarded } from './leader-forwarding.ts';
 
 let authority: Authority;
 const servers: SecureServer[] = [];
 const forwardings: LeaderForwarding[] = [];
+const removed = new Set<string>();
+/** The ids of the replicas that have accepted a TCP connection, once for each. */
+const dialled: string[] = [];
 
 beforeEach(async () => {
+  removed.clear();
+  dialled.length = 0;
   authority = new Authority(await makeAuthority(Date.now()));
 });
 afterEach(async () => {
-  for (const forwarding of forwardings.splice(0)) forwarding.reset();
+  for (const forwarding of forwardings.splice(0)) forwarding.close();
   for (const server of servers.splice(0)) await server.close();
 });
 
@@ -40,15 +51,17 @@ async function identityOf(id: string): Promise<ChildIdentity> {
   return { caPem: authority.caPem, keyPem, certificatePem };
 }
 
-async function open(id: string, request: RequestListener): Promise<LeaderAddress> {
+async function open(id: string, request: RequestListener, port = 0): Promise<LeaderAddress> {
   const identity = await identityOf(id);
   const server = new SecureServer({
     host: '127.0.0.1',
-    port: 0,
+    port,
     identity,
     request,
     onRefused: () => undefined,
   });
+  serveForwarded(server, (replica) => !removed.has(replica));
+  server.server.on('connection', () => dialled.push(id));
   servers.push(server);
   await server.open();
   return { id, name: id, url: `https://127.0.0.1:${server.port}` };
@@ -146,7 +159,7 @@ it('ends forwarded requests when the leader changes', async () => {
   const follower = await openFollower('b2', () => leader);
   const answer = ask(follower, '/v1/status');
   await arrived;
-  for (const forwarding of forwardings) forwarding.reset();
+  for (const forwarding of forwardings) forwarding.abortRequests();
   expect((await answer).status).toBe(503);
 });
 
@@ -172,8 +185,79 @@ it('answers requests in addition to any number of watches', async () => {
   );
   await opened;
   expect((await ask(follower, '/v1/status')).status).toBe(200);
-  for (const forwarding of forwardings) forwarding.reset();
+  for (const forwarding of forwardings) forwarding.abortRequests();
   await Promise.all(watching);
+});
+
+it('keeps one connection to each leader (forwarding/one-connection)', async () => {
+  const held: (() => void)[] = [];
+  const respondTogether: RequestListener = (_, response) => {
+    if (held.push(() => response.end('{}')) === 20) for (const end of held.splice(0)) end();
+  };
+  const leaders = [await open('a1', respondTogether), await open('c3', respondTogether)] as const;
+  let [leader] = leaders;
+  const follower = await openFollower('b2', () => leader);
+  for (leader of [...leaders, ...leaders]) {
+    for (const forwarding of forwardings) forwarding.abortRequests();
+    const write = () => ask(follower, '/v1/apply', { method: 'POST', body: '{}' });
+    const answers = await Promise.all(Array.from({ length: 20 }, write));
+    expect(answers.map(({ status }) => status)).toEqual(Array(20).fill(200));
+  }
+  expect(dialled.filter((id) => id !== 'b2')).toEqual(['a1', 'c3']);
+});
+
+it('answers writes while a client does not read its endless response', async () => {
+  const stalled = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<void>();
+  const leader = await open('a1', async (request, response) => {
+    if (request.url === '/v1/apply') return void response.end(`${(await text(request)).length}`);
+    response.once('close', ended.resolve);
+    const fill = () => response.write(Buffer.alloc(1 << 20)) || stalled.resolve();
+    response.on('drain', fill);
+    fill();
+  });
+  const follower = await openFollower('b2', () => leader);
+  const tls = dialAnyReplicaOptions({ caPem: authority.caPem });
+  const watch = await sendRequest({ to: new URL('/v1/watch', follower.url), tls });
+  await stalled.promise;
+  const body = 'x'.repeat(10_000_000);
+  expect((await ask(follower, '/v1/apply', { method: 'POST', body })).text).toBe('10000000');
+  watch.destroy();
+  await ended.promise;
+});
+
+it('dials again after the leader has restarted', async () => {
+  const leader = await open('a1', (_, response) => response.end('before'));
+  const follower = await openFollower('b2', () => leader);
+  expect((await ask(follower, '/v1/status')).text).toBe('before');
+  await servers.shift()?.close();
+  expect((await ask(follower, '/v1/status')).status).toBe(503);
+  await open('a1', (_, response) => response.end('after'), Number(new URL(leader.url).port));
+  expect((await ask(follower, '/v1/status')).text).toBe('after');
+});
+
+it('shows only the address of the client (forwarding/lends-no-certificate)', async () => {
+  const leader = await open('a1', (request, response) => {
+    response.end(JSON.stringify([clientAddressOf(request), replicaPeerOf(request.socket)]));
+  });
+  const follower = await openFollower('b2', () => leader);
+  const to = { host: '127.0.0.1', port: Number(new URL(follower.url).port) };
+  const connection = dial(
+    { ...to, localAddress: '127.0.0.9' },
+    dialAnyReplicaOptions({ caPem: authority.caPem }),
+  );
+  const answer = await sendRequest({ to: { connection }, path: '/v1/status' });
+  expect(JSON.parse(await text(answer))).toEqual(['127.0.0.9', null]);
+});
+
+it('accepts forwarded requests only from members', async () => {
+  const leader = await open('a1', (_, response) => response.end('{}'));
+  const follower = await openFollower('b2', () => leader);
+  expect((await ask(follower, '/v1/status')).status).toBe(200);
+  removed.add('b2');
+  expect((await ask(follower, '/v1/status')).status).toBe(503);
+  const headers = { connection: 'Upgrade', upgrade: 'tendril-tunnel' };
+  expect((await ask(leader, FORWARDING_PATH, { headers })).text).toContain('certificate_refused');
 });
 
 it('does not forward the headers of a single connection', async () => {
