@@ -107,7 +107,7 @@ export class Orchestrator {
     this.#placer.subscribeTo(context.feed);
     this.#queue = new ReconcileQueue(context, this.#placer);
     this.#proposals = new ProposalTracker(context);
-    this.#services = new ServiceDecider(context, this.#queue);
+    this.#services = new ServiceDecider(context, this.#queue, this.#proposals);
     this.#serviceRounds = new Rounds(this.#services, this.#proposals);
     this.#features = (init.controllers ?? ORCHESTRATOR_FEATURES).flatMap(
       (feature) => feature.createController?.(context, () => this.viewContext(context.nowMs)) ?? [],

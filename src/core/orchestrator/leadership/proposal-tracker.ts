@@ -7,6 +7,7 @@ import { withKeptCertificates } from '../../../services/connections/core/port-bu
 import { areSamePorts } from '../../../services/connections/core/published-ports.ts';
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
+import type { ClientRequest } from '../../model/requests.ts';
 import type { Sender } from '../../model/views/audit.ts';
 import { type AuditFacts, senderOfJoin } from '../audit/apply-audited.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -35,6 +36,7 @@ export class ProposalTracker {
   /** Tickets of clients' requests, by proposal. */
   readonly #tickets = new Map<number, number>();
   readonly #fromParent = new Set<number>();
+  #latest: { readonly proposal: number; readonly request: ClientRequest } | null = null;
   #lostLeadAtMs = 0;
 
   constructor(context: OrchestratorContext) {
@@ -43,6 +45,17 @@ export class ProposalTracker {
 
   get hasEntriesFromParent(): boolean {
     return this.#fromParent.size > 0;
+  }
+
+  /**
+   * Returns the pending request once, if no other request is pending. It will then find the
+   * services as they are now.
+   */
+  takeSoleRequest(): ClientRequest | null {
+    if (this.#latest === null || this.#tickets.size > 1) return null;
+    const { proposal, request } = this.#latest;
+    this.#latest = null;
+    return this.#tickets.has(proposal) ? request : null;
   }
 
   propose(command: Command): number {
@@ -89,8 +102,10 @@ export class ProposalTracker {
     const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
     const command = { type: 'request', request, idempotencyKey, actor, audit, rights } as const;
     const data = this.#encode(command);
-    if (isReadable(data)) this.#tickets.set(this.#proposeEncoded(data), ticket);
-    else {
+    if (isReadable(data)) {
+      this.#latest = { proposal: this.#proposeEncoded(data), request };
+      this.#tickets.set(this.#latest.proposal, ticket);
+    } else {
       const what = 'it is not valid once its names and defaults are filled in';
       const error = { code: 'invalid_manifest', what, details: [] } as const;
       this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });

@@ -17,7 +17,7 @@ function startLeader(first: ClientRequest) {
   const context = new OrchestratorContext(testInit());
   const { init, observations, state } = context;
   const queue = new ReconcileQueue(context, new Placer(state, observations, init));
-  const decider = new ServiceDecider(context, queue);
+  const decider = new ServiceDecider(context, queue, { takeSoleRequest: () => null });
   let nowMs = 1_000;
   const commit = (command: Command) => apply(state, { atMs: nowMs, command });
   const request = (one: ClientRequest) => commit({ type: 'request', request: one });

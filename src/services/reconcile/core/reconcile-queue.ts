@@ -263,6 +263,36 @@ export class ReconcileQueue {
     return decisions;
   }
 
+  /**
+   * A round for one service that is not committed yet (first-placement.ts). The service may never
+   * exist, so the round leaves no trace of it, and decides nothing unless every instance fits.
+   */
+  placeNew(service: ServiceRecord, nowMs: number, unseenLostAfterMs: number): Decision[] {
+    // Other services go first, and the policy module responds too late.
+    if (this.#dirty.size > 0 || this.#searches.isAnyUnfinished || this.#scores) return [];
+    let number = this.#state.nextNumber;
+    this.#placer.beginRound(nowMs);
+    this.#backOff.beginRound(this.#components.clock.steadyMs);
+    this.#searches.beginRound(nowMs);
+    this.#searches.beginTurn(service.key, { isTouched: true, isInGroup: false });
+    const context = this.#contextFor(service.key, {
+      nowMs,
+      unseenLostAfterMs,
+      placementBudget: limits.decisionsPerRound,
+      nextNumber: () => number++,
+    });
+    const steps = this.#state.cache.during(() =>
+      reconcileService(service, {
+        ...context,
+        findPlace: context.tryPlace,
+        findPreemption: () => null,
+        mayAddInstance: () => true, // the log checks the quota
+      }),
+    );
+    this.#searches.endRound();
+    return steps.every((step) => step.do === 'create' && step.child !== null) ? steps : [];
+  }
+
   /** Returns the services that the committed round has shown to be in a loop. */
   roundCommitted(): ServiceRecord[] {
     return this.#backOff.roundCommitted(this.#components.clock.steadyMs);

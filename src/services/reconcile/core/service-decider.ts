@@ -8,19 +8,25 @@
 import type { DecidedBy } from '../../../core/model/views/decisions.ts';
 import { unseenLostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ProposalTracker } from '../../../core/orchestrator/leadership/proposal-tracker.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
-import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import type { Command, Decision } from '../../../core/orchestrator/state/commands.ts';
+import { placeWithRequest } from './first-placement.ts';
 import { LOOP_WARNING } from './loop-back-off.ts';
 import type { ReconcileQueue } from './reconcile-queue.ts';
+
+type PendingRequests = Pick<ProposalTracker, 'takeSoleRequest'>;
 
 export class ServiceDecider implements Decider {
   readonly #context: OrchestratorContext;
   readonly #queue: ReconcileQueue;
+  readonly #proposals: PendingRequests;
   #hadOtherLeader = false;
 
-  constructor(context: OrchestratorContext, queue: ReconcileQueue) {
+  constructor(context: OrchestratorContext, queue: ReconcileQueue, proposals: PendingRequests) {
     this.#context = context;
     this.#queue = queue;
+    this.#proposals = proposals;
   }
 
   get isAnyDue(): boolean {
@@ -29,9 +35,19 @@ export class ServiceDecider implements Decider {
 
   decide(): Command | null {
     const { nowMs, state } = this.#context;
-    const decisions = this.#queue.next(nowMs, this.#unseenLostAfterMs);
+    const due = this.#queue.next(nowMs, this.#unseenLostAfterMs);
+    const decisions = due.length > 0 ? due : this.#placeRequested();
     if (decisions.length === 0) return null;
     return { type: 'decide', by: this.#decidedBy(), tip: state.decisions.tip, decisions };
+  }
+
+  #placeRequested(): Decision[] {
+    const { nowMs, state } = this.#context;
+    const request = this.#proposals.takeSoleRequest();
+    if (request === null) return [];
+    return placeWithRequest(state, request, nowMs, (service) =>
+      this.#queue.placeNew(service, nowMs, this.#unseenLostAfterMs),
+    );
   }
 
   roundCommitted(): void {
