@@ -50,7 +50,8 @@ export async function startRoot(
   const client = await startOrchestrator({
     directory,
     name: ROOT,
-    args: flags,
+    // Without sites, the root's own node runs the work.
+    args: [...(sites.length === 0 ? NODE_LIMITS : ['--no-worker']), ...flags],
     port: await freePort(FIRST_PORT),
     signal,
   });
@@ -83,7 +84,7 @@ export async function startClusters(
         name: cluster,
         ttl: '10m',
       });
-      const args = ['--parent', edge.url, '--position', position, ...flags];
+      const args = ['--no-worker', '--parent', edge.url, '--position', position, ...flags];
       await startOrchestrator({
         directory: edge.directory,
         name: cluster,
@@ -166,6 +167,33 @@ export async function startFreeNodes(
   );
 }
 
+/** Adds voters to the root, each with a node and with a CLI context of its name. */
+export async function startVoters(
+  { client, directory, url }: Edge,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const ports = await freePorts(Number(new URL(url).port) + 1, names.length);
+  const { servers, ...root } = await contextOf(directory, ROOT);
+  await Promise.all(
+    names.map(async (name, index) => {
+      const { token } = await client.createToken({ role: 'voter', ttl: '10m' });
+      const own = ['--name', name, '--listen', `127.0.0.1:${ports[index]}`, ...NODE_LIMITS];
+      await startNode(directory, name, [...own, '--join', url, '--role', 'voter'], token, signal);
+    }),
+  );
+  const added = names.map((name, at) => ({
+    ...root,
+    name,
+    server: `https://127.0.0.1:${ports[at]}`,
+  }));
+  await changeConfig(placeOf(directory), (config) => ({
+    ...config,
+    contexts: [root, ...added],
+    currentContext: ROOT,
+  }));
+}
+
 interface OrchestratorStart {
   readonly directory: string;
   readonly name: string;
@@ -183,7 +211,7 @@ async function startOrchestrator({
   token,
   signal,
 }: OrchestratorStart): Promise<ApiClient> {
-  const own = ['--name', name, '--no-worker', '--listen', `127.0.0.1:${port}`, ...args];
+  const own = ['--name', name, '--listen', `127.0.0.1:${port}`, ...args];
   await startNode(directory, name, own, token, signal);
   return clientOf(await contextOf(directory, name), signal);
 }

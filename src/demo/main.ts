@@ -11,7 +11,7 @@ import { painter } from '../cli/output/painter.ts';
 import { pushBusybox, usesBuiltinBackend } from './containers.ts';
 import { errorsLogged, makeDirectory, startClusters, startNodes, startRoot } from './edge.ts';
 import { showExample } from './example.ts';
-import { DEMO_EXAMPLES } from './examples.ts';
+import { DEMO_EXAMPLES, type ListedExample } from './examples.ts';
 import { SWEEP, startGuard, sweep } from './guard.ts';
 import { showLive } from './live.ts';
 import { proveOnce } from './once.ts';
@@ -20,11 +20,11 @@ import { deploy } from './services.ts';
 import { Steps } from './steps.ts';
 
 const ONCE_BOUND_MS = 120_000;
-const HELP = `npm start             run the demo until Ctrl-C
+const HELP = `npm start             run a root, two sites and six nodes until Ctrl-C (edgeIO)
 npm start -- --once   deploy services, kill a node, wait for recovery, and exit
 npm start -- --example NAME [--once]
                       run one of these examples instead:
-${[...DEMO_EXAMPLES].map(([name, { summary }]) => `  ${name.padEnd(12)}${summary}`).join('\n')}
+${[...DEMO_EXAMPLES].map(describeExample).join('\n')}
 `;
 
 interface Arguments {
@@ -39,6 +39,10 @@ if (values === null) process.exitCode = 2;
 else if (values.sweep !== undefined) await sweep(values.sweep);
 else if (values.help) process.stdout.write(HELP);
 else process.exitCode = await demonstrate(values);
+
+function describeExample([name, { source, summary }]: readonly [string, ListedExample]): string {
+  return `  ${name.padEnd(12)}${summary}\n${' '.repeat(14)}from ${source}`;
+}
 
 /** null: the arguments are not valid, and the error was printed. */
 function readArguments(): Arguments | null {
@@ -136,10 +140,11 @@ async function run(
   try {
     const names = new Intl.ListFormat('en-GB').format(sites.map(({ cluster }) => cluster));
     const subject = `${sites.length === 1 ? 'site' : 'sites'} ${names}`;
-    await steps.step(`starting the ${subject}`, async () => {
-      await startClusters(edge, flags, signal);
-      return `${subject}: joined`;
-    });
+    if (sites.length > 0)
+      await steps.step(`starting the ${subject}`, async () => {
+        await startClusters(edge, flags, signal);
+        return `${subject}: joined`;
+      });
     const wanted = sites.flatMap(({ nodes }) => nodes).length;
     const nodes = wanted === 1 ? '1 node' : `${wanted} nodes`;
     const isBuiltin = !example && usesBuiltinBackend();

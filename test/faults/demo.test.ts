@@ -172,7 +172,7 @@ test(
   async () => {
     npmStart('--help');
     await once(demo, 'close');
-    expect(output).toContain('vehicle');
+    expect(output).toMatch(/vehicle .*\n +from VineIO/);
     start([join(CHECKOUT, 'dist/demo.js')]);
     await said('web-1 RUNNING');
     const [link = ''] = /http:\S+#code=\S+/.exec(output) ?? [];

@@ -43,6 +43,19 @@ test('camera: detection survives the loss of its camera and its node', {
   ]);
 });
 
+test('consensus: each request has an election, and tasks outlive a replica', {
+  timeout: BOUND_MS,
+}, async () => {
+  const { exitCode, output } = await runOnce('consensus');
+  expect(exitCode, output).toBe(0);
+  const terms = [...output.matchAll(/term (\d+): \S+ is elected/g)].map(([, term]) => term);
+  expect(new Set(terms).size, output).toBe(3);
+  expect(output.match(/voted, load +\d+ %/g)?.length).toBeGreaterThanOrEqual(6);
+  const nodes = output.match(/(?<=analytics-\d runs on )\S+/g);
+  expect(nodes?.sort()).toEqual(['gateway-2', 'gateway-3', 'root']);
+  expect(output.match(/report-\S+ succeeded on (?:root|gateway-2)/g)).toHaveLength(6);
+});
+
 test('camera: without OpenCV, the error names the package', async () => {
   const hidePackages = 'mount -t tmpfs none /usr/lib/python3/dist-packages && exec "$@"';
   const { exitCode, output } = await runOnce('camera', [
