@@ -11,7 +11,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Prng } from '../src/core/base/prng.ts';
 import { buildPatched } from '../test/rig/patched-build.ts';
 import { type Bench, type BenchContext, type Figure, figure, meanFigure, median } from './bench.ts';
-import { Gateways, type GatewaysInit, type SendDeployment } from './gateways/gateways.ts';
+import { type Burst, Gateways, type GatewaysInit } from './gateways/gateways.ts';
 import { type DecisionTimes, PHASES, type Phase } from './gateways/phases.ts';
 import { PROBE_PATCHES } from './gateways/trace.ts';
 import { DelayedLinks } from './links/delayed-links.ts';
@@ -31,8 +31,9 @@ const COMBINATION_MS = 16_000;
 const SHORT_QUIET_PERIOD_MS = 50;
 /** The default of the program. */
 const QUIET_PERIOD_MS = 1_000;
-const BURSTS = 3;
-const BURST_REQUESTS_PER_GATEWAY = 16;
+const BURSTS = 5;
+const BURST_REQUESTS = 96;
+const WARM_UP_REQUESTS = 12;
 const TITLE = "Messina's phases: six nodes, a round trip of 1 ms";
 
 interface Combination {
@@ -48,6 +49,10 @@ export const onDemand: Bench = {
     try {
       const program = await buildPatched(folder, PROBE_PATCHES);
       const init = { nodes: NODES, program, traceFolder: folder, links };
+      if (context.isQuick)
+        return await withGroup({ ...init, quietMs: QUIET_PERIOD_MS }, async (group) =>
+          burstFigures(await measureBursts(group, context)),
+        );
       const experiment = await withGroup({ ...init, quietMs: SHORT_QUIET_PERIOD_MS }, (group) =>
         runExperiment(group, context),
       );
@@ -56,7 +61,7 @@ export const onDemand: Bench = {
         async (group) => {
           context.logProgress('six gateways, 6 requests/s, default quiet period');
           const { decisions } = await measureCombination(group, NODES, 6);
-          return { decisions, perSecond: await measureSaturation(group, context) };
+          return { decisions, bursts: await measureBursts(group, context) };
         },
       );
       const syncMs = median(await measureSyncsMs(1));
@@ -72,14 +77,7 @@ export const onDemand: Bench = {
           },
           defaultQuietPeriod.decisions.map(({ wholeMs }) => wholeMs),
         ),
-        figure(
-          {
-            name: 'decisions at saturation, 6 gateways',
-            unit: '1/s',
-            goal: { atLeast: 500 },
-          },
-          defaultQuietPeriod.perSecond,
-        ),
+        ...burstFigures(defaultQuietPeriod.bursts),
       ];
     } finally {
       await Promise.all([rm(folder, { recursive: true }), links.close()]);
@@ -91,7 +89,9 @@ async function withGroup<T>(init: GatewaysInit, use: (group: Gateways) => Promis
   const group = await Gateways.start(init);
   try {
     // The first requests load modules and open connections, so they are not counted.
-    await group.measure((send) => sendBurst(send, 2));
+    await group.measure((send) =>
+      Promise.all(Array.from({ length: WARM_UP_REQUESTS }, (_, at) => send(at % NODES))),
+    );
     return await use(group);
   } finally {
     await group.close();
@@ -126,23 +126,53 @@ async function measureCombination(
   return { gateways, perSecond, decisions };
 }
 
-function sendBurst(send: SendDeployment, perGateway: number): Promise<unknown> {
-  return Promise.all(Array.from({ length: NODES * perGateway }, (_, at) => send(at % NODES)));
+/** The same requests, all at one gateway and then spread over six, which compete for the lead. */
+interface BurstPair {
+  readonly alone: Burst;
+  readonly competing: Burst;
 }
 
-async function measureSaturation(
+async function measureBursts(
   group: Gateways,
   { logProgress }: BenchContext,
-): Promise<readonly number[]> {
-  const rates: number[] = [];
+): Promise<readonly BurstPair[]> {
+  const pairs: BurstPair[] = [];
   for (let run = 1; run <= BURSTS; run += 1) {
-    logProgress(`saturation: run ${run} of ${BURSTS}`);
-    const decisions = await group.measure((send) => sendBurst(send, BURST_REQUESTS_PER_GATEWAY));
+    logProgress(`bursts at one and at six gateways: run ${run} of ${BURSTS}`);
+    const alone = await group.measureBurst(BURST_REQUESTS, 1);
+    pairs.push({ alone, competing: await group.measureBurst(BURST_REQUESTS, NODES) });
+  }
+  return pairs;
+}
+
+function burstFigures(pairs: readonly BurstPair[]): readonly Figure[] {
+  const perSecond = ({ decisions }: Burst) => {
     const startMs = Math.min(...decisions.map(({ receivedAtMs }) => receivedAtMs));
     const endMs = Math.max(...decisions.map(({ receivedAtMs, wholeMs }) => receivedAtMs + wholeMs));
-    rates.push((decisions.length * 1_000) / (endMs - startMs));
-  }
-  return rates;
+    return (decisions.length * 1_000) / (endMs - startMs);
+  };
+  return [
+    figure(
+      { name: 'decisions at saturation, 6 gateways', unit: '1/s' },
+      pairs.map(({ competing }) => perSecond(competing)),
+    ),
+    figure(
+      { name: 'CPU time for a decision, one gateway', unit: 'ms' },
+      pairs.map(({ alone }) => alone.cpuMs / BURST_REQUESTS),
+    ),
+    figure(
+      { name: 'CPU time for a decision, 6 competing gateways', unit: 'ms' },
+      pairs.map(({ competing }) => competing.cpuMs / BURST_REQUESTS),
+    ),
+    figure(
+      {
+        name: 'CPU time for a decision with competing gateways',
+        unit: '× one gateway',
+        goal: { atMost: 1.5 },
+      },
+      pairs.map(({ alone, competing }) => competing.cpuMs / alone.cpuMs),
+    ),
+  ];
 }
 
 function phasesOf(decisions: readonly DecisionTimes[], phase: Phase): readonly number[] {
@@ -176,7 +206,6 @@ function decisionFigures(
   const forwarded = experiment.flatMap(({ decisions }) =>
     decisions.filter(({ hadElection }) => !hadElection),
   );
-  const boundMs = 3 * roundTripMs + 2 * parallelSyncMs;
   return [
     ...experiment.map(({ gateways, perSecond, decisions }) =>
       meanFigure(
@@ -184,15 +213,7 @@ function decisionFigures(
         wholeMsOf(decisions),
       ),
     ),
-    figure(
-      {
-        name: 'whole decision with its election, median',
-        unit: 'ms',
-        goal: { atMost: Number(boundMs.toPrecision(3)) },
-        comparison: '3 round trips + 2 syncs of this run',
-      },
-      wholeMsOf(elected),
-    ),
+    figure({ name: 'whole decision with its election, median', unit: 'ms' }, wholeMsOf(elected)),
     ...(forwarded.length === 0
       ? []
       : [

@@ -5,6 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 /** USER_HZ: Linux reports CPU time in hundredths of a second (time(7)). */
 const TICK_MS = 10;
 
+/** A process is idle if it uses at most one tick in this time. */
+const IDLE_MS = 700;
+
 const MB = 1e6;
 
 interface ProcessUsage {
@@ -82,6 +85,23 @@ export function sumResidentBytes(pids: readonly number[]): number {
 
 export function readCpuMs(pid: number): number {
   return readTicks(pid).ownTicks * TICK_MS;
+}
+
+/** The CPU time that the processes use from the start of `work` until they are idle again. */
+export async function measureCpuMs(
+  pids: readonly number[],
+  work: () => Promise<unknown>,
+): Promise<number> {
+  const readSum = () => pids.reduce((sum, pid) => sum + readCpuMs(pid), 0);
+  const untilIdle = async () => {
+    for (let last = readSum(); ; last = readSum()) {
+      await delay(IDLE_MS);
+      if (readSum() - last <= TICK_MS * pids.length) return readSum();
+    }
+  };
+  const before = await untilIdle();
+  await work();
+  return (await untilIdle()) - before;
 }
 
 /** The CPU time of a process and of all its descendants, whether they have exited or not. */

@@ -6,9 +6,10 @@ import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { freePort } from '../../test/rig/free-port.ts';
 import { type Group, startGroup } from '../../test/rig/group.ts';
 import type { DelayedLinks } from '../links/delayed-links.ts';
+import { measureCpuMs } from '../process-usage.ts';
 import { CLEARED_VARIABLES } from '../with-deployment.ts';
 import { computeDecisionTimes, type DecisionTimes } from './phases.ts';
-import { REQUEST_PREFIX, type TraceEvent } from './trace.ts';
+import { REQUEST_PREFIX, type TraceEvent, UNSTARTED_SUFFIX } from './trace.ts';
 
 const TIMEOUT_MS = 120_000;
 
@@ -23,6 +24,12 @@ export interface GatewaysInit {
 
 /** Asks the gateway with this index to deploy a new service. */
 export type SendDeployment = (gateway: number) => Promise<void>;
+
+export interface Burst {
+  /** The CPU time of all replicas together. */
+  readonly cpuMs: number;
+  readonly decisions: readonly DecisionTimes[];
+}
 
 export class Gateways {
   readonly #group: Group;
@@ -66,32 +73,57 @@ export class Gateways {
   async measure(
     load: (send: SendDeployment) => Promise<unknown>,
   ): Promise<readonly DecisionTimes[]> {
-    const { site, names } = this.#group;
-    const isQuiet = async () => {
-      const views = await Promise.all(names.map((name) => this.#group.view(name)));
-      return views.every(({ paused }) => paused);
-    };
-    await site.until('the group is quiet', isQuiet, TIMEOUT_MS);
+    const { site } = this.#group;
+    await this.#untilQuiet();
     await this.#takeTraces();
-    const services: string[] = [];
+    let sent = 0;
     await load((gateway) => {
-      const service = `${REQUEST_PREFIX}${++this.#requests}`;
-      services.push(service);
-      return this.#deploy(must(names[gateway], 'a gateway'), service);
+      sent += 1;
+      return this.#deploy(gateway);
     });
     const countRunning = async () => {
       const instances = await site.api('root').instances();
       return instances.filter(({ state }) => state === 'RUNNING').length;
     };
     // Reads make all replicas report, so they wait until the last decision has been made.
-    await site.until('the group is quiet', isQuiet, TIMEOUT_MS);
-    await site.until(
-      'all services run',
-      async () => (await countRunning()) === services.length,
-      TIMEOUT_MS,
+    await this.#untilQuiet();
+    await site.until('all services run', async () => (await countRunning()) === sent, TIMEOUT_MS);
+    return this.#finish(sent);
+  }
+
+  /**
+   * Sends all requests at once, spread over the first `gateways` replicas. The clients are already
+   * connected and the nodes start nothing, so the CPU time is that of the decisions.
+   */
+  async measureBurst(requests: number, gateways: number): Promise<Burst> {
+    const { site, names } = this.#group;
+    const pids = names.map((name) => site.node(name).pid);
+    const targets = Array.from({ length: requests }, (_, at) => at % gateways);
+    await this.#untilQuiet();
+    await this.#takeTraces();
+    const connect = () =>
+      Promise.all(targets.map((at) => this.#group.view(must(names[at], 'a name'))));
+    await site.until('the clients are connected', connect, TIMEOUT_MS);
+    const cpuMs = await measureCpuMs(pids, () =>
+      Promise.all(targets.map((gateway) => this.#deploy(gateway, UNSTARTED_SUFFIX))),
     );
+    return { cpuMs, decisions: await this.#finish(requests) };
+  }
+
+  async #untilQuiet(): Promise<void> {
+    const { site, names } = this.#group;
+    const isQuiet = async () => {
+      const views = await Promise.all(names.map((name) => this.#group.view(name)));
+      return views.every(({ paused }) => paused);
+    };
+    await site.until('the group is quiet', isQuiet, TIMEOUT_MS);
+  }
+
+  /** Returns the times of the decisions, and deletes their services. */
+  async #finish(requests: number): Promise<readonly DecisionTimes[]> {
+    const { site } = this.#group;
     const decisions = computeDecisionTimes(await this.#takeTraces());
-    assert(decisions.length === services.length, 'every request was traced');
+    assert(decisions.length === requests, 'every request was traced');
     // A slow machine cannot answer a hundred deletions within the client's timeout, so they repeat.
     const deleteRemaining = async () => {
       const remaining = await site.api('root').services();
@@ -106,7 +138,9 @@ export class Gateways {
     return this.#group.close();
   }
 
-  async #deploy(gateway: string, name: string): Promise<void> {
+  async #deploy(index: number, suffix = ''): Promise<void> {
+    const gateway = must(this.#group.names[index], 'a gateway');
+    const name = `${REQUEST_PREFIX}${++this.#requests}${suffix}`;
     const service = serviceSchema.parse({
       apiVersion: 'tendril/v1',
       kind: 'Service',

@@ -16,7 +16,7 @@ import { RequestRouter } from '../../src/drivers/replica/request-router.ts';
 import { HttpRouting } from '../../src/server/orchestrator/http-routing.ts';
 import { Placer } from '../../src/services/scheduling/core/placer.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
-import { findRequestId, type RequestStep, type TraceEvent } from './trace.ts';
+import { findRequestId, type RequestStep, type TraceEvent, UNSTARTED_SUFFIX } from './trace.ts';
 
 /** Frames and entries are decoded when the trace is saved, to keep that out of the measurement. */
 const records: (() => TraceEvent | readonly TraceEvent[])[] = [];
@@ -88,9 +88,10 @@ function probeDecisions(): void {
   };
   const { step: agentStep } = Agent.prototype;
   Agent.prototype.step = function (nowMs, input) {
-    if (input.type === 'uplinkMessageReceived')
-      for (const { service } of input.message.set) recordStep('assigned', service);
-    return agentStep.call(this, nowMs, input);
+    if (input.type !== 'uplinkMessageReceived') return agentStep.call(this, nowMs, input);
+    for (const { service } of input.message.set) recordStep('assigned', service);
+    const set = input.message.set.filter(({ service }) => !service.endsWith(UNSTARTED_SUFFIX));
+    return agentStep.call(this, nowMs, { ...input, message: { ...input.message, set } });
   };
 }
 

@@ -18,6 +18,9 @@ export const PROBE_PATCHES = [
 export const REQUEST_PREFIX = 'request-';
 const REQUEST_ID = new RegExp(`${REQUEST_PREFIX}[0-9]+`);
 
+/** The nodes ignore the assignments of services whose name ends in this. */
+export const UNSTARTED_SUFFIX = '-unstarted';
+
 /** Extracts the id from an idempotency key, or from the name of a service or an instance. */
 export function findRequestId(name = ''): string | undefined {
   return REQUEST_ID.exec(name)?.[0];

@@ -192,6 +192,15 @@ export async function startVoters(
     contexts: [root, ...added],
     currentContext: ROOT,
   }));
+  // A read collects the reports of the other replicas. Without them, a replica would call an
+  // election of its own, to ask for the nodes that it has never heard of.
+  for (const context of [root, ...added]) {
+    const own = clientOf(context, signal);
+    const countReady = async () =>
+      (await own.nodes()).items.filter(({ state }) => state === 'ready').length;
+    while ((await countReady()) <= names.length) await delay(READY_CHECK_MS, undefined, { signal });
+    await own.close();
+  }
 }
 
 interface OrchestratorStart {
