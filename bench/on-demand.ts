@@ -134,11 +134,12 @@ interface BurstPair {
 
 async function measureBursts(
   group: Gateways,
-  { logProgress }: BenchContext,
+  { isQuick, logProgress }: BenchContext,
 ): Promise<readonly BurstPair[]> {
+  const runs = isQuick ? 3 : BURSTS;
   const pairs: BurstPair[] = [];
-  for (let run = 1; run <= BURSTS; run += 1) {
-    logProgress(`bursts at one and at six gateways: run ${run} of ${BURSTS}`);
+  for (let run = 1; run <= runs; run += 1) {
+    logProgress(`bursts at one and at six gateways: run ${run} of ${runs}`);
     const alone = await group.measureBurst(BURST_REQUESTS, 1);
     pairs.push({ alone, competing: await group.measureBurst(BURST_REQUESTS, NODES) });
   }

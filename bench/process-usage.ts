@@ -93,15 +93,12 @@ export async function measureCpuMs(
   work: () => Promise<unknown>,
 ): Promise<number> {
   const readSum = () => pids.reduce((sum, pid) => sum + readCpuMs(pid), 0);
-  const untilIdle = async () => {
-    for (let last = readSum(); ; last = readSum()) {
-      await delay(IDLE_MS);
-      if (readSum() - last <= TICK_MS * pids.length) return readSum();
-    }
-  };
-  const before = await untilIdle();
+  const before = readSum();
   await work();
-  return (await untilIdle()) - before;
+  for (let last = readSum(); ; last = readSum()) {
+    await delay(IDLE_MS);
+    if (readSum() - last <= TICK_MS * pids.length) return readSum() - before;
+  }
 }
 
 /** The CPU time of a process and of all its descendants, whether they have exited or not. */

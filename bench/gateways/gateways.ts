@@ -101,9 +101,10 @@ export class Gateways {
     const targets = Array.from({ length: requests }, (_, at) => at % gateways);
     await this.#untilQuiet();
     await this.#takeTraces();
-    const connect = () =>
-      Promise.all(targets.map((at) => this.#group.view(must(names[at], 'a name'))));
-    await site.until('the clients are connected', connect, TIMEOUT_MS);
+    const connect = (at: number) =>
+      this.#group.replica(must(names[at], 'a name')).group(TIMEOUT_MS);
+    // On a slow machine, the first connections have been idle for long when the last one opens.
+    for (let pass = 0; pass < 2; pass += 1) await Promise.all(targets.map(connect));
     const cpuMs = await measureCpuMs(pids, () =>
       Promise.all(targets.map((gateway) => this.#deploy(gateway, UNSTARTED_SUFFIX))),
     );

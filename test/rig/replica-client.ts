@@ -52,8 +52,8 @@ export class ReplicaClient {
   }
 
   /** As this replica sees it. */
-  async group(): Promise<GroupView> {
-    return z.parse(groupViewSchema, await this.#ask('GET', '/v1/replicas', {}, PATIENCE_MS));
+  async group(answerMs = PATIENCE_MS): Promise<GroupView> {
+    return z.parse(groupViewSchema, await this.#ask('GET', '/v1/replicas', {}, answerMs));
   }
 
   async close(): Promise<void> {

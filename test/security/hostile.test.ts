@@ -251,7 +251,13 @@ test('certificates of non-members are refused by every route', async () => {
     'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
   };
   const routes = [
-    ...['/mqtt', '/peer', '/v1/streams/x1', '/v1/replicas/streams/root-1'].map((path) => ({
+    ...[
+      '/mqtt',
+      '/peer',
+      '/v1/streams/x1',
+      '/v1/replicas/streams/root-1',
+      '/v1/replicas/forwarding',
+    ].map((path) => ({
       path,
       method: 'GET',
       headers: upgrade,

@@ -31,8 +31,9 @@ test('applies at three gateways take at most twice the CPU time that they take a
   const burst = async (gateways: number) => {
     const targets = Array.from({ length: REQUESTS }, (_, at) => must(names[at % gateways], 'one'));
     // This also opens the clients' connections, whose handshakes must not count.
+    const view = (name: string) => group.replica(name).group(BOUND_MS);
     const isQuiet = async () =>
-      (await Promise.all(targets.map((name) => group.view(name)))).every(({ paused }) => paused);
+      (await Promise.all(targets.map(view))).every(({ paused }) => paused);
     await site.until('no replica leads', isQuiet, BOUND_MS);
     return measureCpuMs(pids, () => Promise.all(targets.map(apply)));
   };
