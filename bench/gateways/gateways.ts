@@ -12,6 +12,7 @@ import { computeDecisionTimes, type DecisionTimes } from './phases.ts';
 import { REQUEST_PREFIX, type TraceEvent, UNSTARTED_SUFFIX } from './trace.ts';
 
 const TIMEOUT_MS = 120_000;
+const CONNECTION_STEP = 24;
 
 export interface GatewaysInit {
   readonly nodes: number;
@@ -103,8 +104,11 @@ export class Gateways {
     await this.#takeTraces();
     const connect = (at: number) =>
       this.#group.replica(must(names[at], 'a name')).group(TIMEOUT_MS);
-    // On a slow machine, the first connections have been idle for long when the last one opens.
-    for (let pass = 0; pass < 2; pass += 1) await Promise.all(targets.map(connect));
+    // The port limits simultaneous handshakes from one address, so the connections open in steps.
+    for (let open = 0; open < requests; open += CONNECTION_STEP) {
+      const connectAll = () => Promise.all(targets.slice(0, open + CONNECTION_STEP).map(connect));
+      await site.until('the clients are connected', connectAll, TIMEOUT_MS);
+    }
     const cpuMs = await measureCpuMs(pids, () =>
       Promise.all(targets.map((gateway) => this.#deploy(gateway, UNSTARTED_SUFFIX))),
     );
