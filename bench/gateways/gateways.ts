@@ -104,7 +104,7 @@ export class Gateways {
     await this.#takeTraces();
     const connect = (at: number) =>
       this.#group.replica(must(names[at], 'a name')).group(TIMEOUT_MS);
-    // The port limits simultaneous handshakes from one address, so the connections open in steps.
+    // The connections open in steps, because a slow machine would let their handshakes time out.
     for (let open = 0; open < requests; open += CONNECTION_STEP) {
       const connectAll = () => Promise.all(targets.slice(0, open + CONNECTION_STEP).map(connect));
       await site.until('the clients are connected', connectAll, TIMEOUT_MS);
