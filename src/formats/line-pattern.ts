@@ -7,6 +7,8 @@ import { CodedError } from '../core/model/errors.ts';
 
 export interface LinePattern {
   test(text: string): boolean;
+  /** The longest text for which a test stays within `limits.logPatternSteps`. */
+  readonly windowLength: number;
 }
 
 /** Throws `invalid_request` if the pattern is not valid or too large. */
@@ -18,7 +20,9 @@ export async function compilePattern(source: string, ignoreCase = false): Promis
   const { RE2JS, RE2JSException } = await import('re2js');
   try {
     const pattern = RE2JS.compile(source, ignoreCase ? RE2JS.CASE_INSENSITIVE : 0);
-    if (pattern.programSize() <= limits.logPatternSize) return pattern;
+    const size = pattern.programSize();
+    const windowLength = Math.floor(limits.logPatternSteps / size);
+    if (size <= limits.logPatternSize) return { test: (text) => pattern.test(text), windowLength };
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error;
     const problem = error.message.replace('error parsing regexp: ', '');

@@ -1,9 +1,12 @@
 /** Searches in the tree root > n1, south > ulm, graz, with the real routes and node handlers. */
+import { createServer } from 'node:http';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type ApiRig, connectCluster, connection, startApi } from '../../api/testing/api-rig.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { SEARCH_LOGS } from '../../core/model/views/log-search.ts';
 import { MISSING_OUTPUT } from '../../formats/timed-lines.ts';
+import { sendError } from '../../io/http-responses.ts';
 import { CliRig } from '../testing/cli-rig.ts';
 import { type StagedLines, StagedNode } from '../testing/staged-node.ts';
 import { childView, decisionRecord, instanceView, serviceView } from '../testing/views.ts';
@@ -172,6 +175,21 @@ test('a node of an older version is named, and sends no unfiltered line', async 
   });
 });
 
+test('a site of an older version is not mistaken for a missing service', async () => {
+  const older = createServer((_, response) =>
+    sendError(response, new CodedError('not_found', 'there is no route GET /v1/logs')),
+  );
+  south.backend.dialling.set('graz', async () => {
+    const [near, far] = connection();
+    older.emit('connection', far);
+    return near;
+  });
+  expect(await rig.run('logs service/pos --site south/graz')).toMatchObject({
+    code: 4,
+    stderr: expect.stringContaining('cannot search logs'),
+  });
+});
+
 test('only matches leave the node', async () => {
   const noise = Array.from({ length: 5_000 }, () => [60, 'x'.repeat(200)] as const);
   ulm.running.set('pos-1.1.2', [[30, 'needle'], ...noise]);
@@ -212,7 +230,7 @@ test('discarded output is reported if the search would have covered it', async (
 });
 
 test('a pattern that backtracks elsewhere gets its result, also at the end of a long line', async () => {
-  const long = `${'a'.repeat(3 * limits.logPatternWindow)}!needle`;
+  const long = `${'a'.repeat(limits.logLineBytes - 100)}!needle`;
   ulm.running.set('pos-1.1.2', [[30, long]]);
   expect(await textsOf('logs pos --grep (a+)+[#$]')).toEqual([]);
   expect(await textsOf('logs pos --grep a!needle$')).toEqual([long]);

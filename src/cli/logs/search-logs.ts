@@ -35,8 +35,18 @@ export async function searchLogs(
   const { withinMs = limits.logSearchMs } = selection;
   const runs = previous ? 'previous' : undefined;
   const query = { [kind]: name, runs, grep, ignoreCase, sinceMs, untilMs, tail, withinMs };
-  const body = await transport.json('GET', targetOf(SEARCH_LOGS, query), { waitMs: withinMs });
-  return accept(logResultSchema, body);
+  const path = targetOf(SEARCH_LOGS, query);
+  try {
+    return accept(logResultSchema, await transport.json('GET', path, { waitMs: withinMs }));
+  } catch (error) {
+    if (!(error instanceof CodedError) || !error.message.includes('no route')) throw error;
+    throw new HintedError(
+      'conflict',
+      `the version of Tendril at ${transport.destination} cannot search logs`,
+      [],
+      `Upgrade it, or read one instance: ${transport.program} logs INSTANCE`,
+    );
+  }
 }
 
 /** Exits with `pending` after the lines if a site or a node has not responded. */

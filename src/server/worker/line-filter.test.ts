@@ -9,6 +9,7 @@ test('logs/never-stalls: other work runs between the turns of all costly searche
   let [nowMs, tests, mostInARow] = [0, 0, 0];
   const rests: number[] = [];
   const pattern = {
+    windowLength: 10,
     test() {
       nowMs += 50;
       tests += 1;
@@ -25,7 +26,7 @@ test('logs/never-stalls: other work runs between the turns of all costly searche
         callback();
       }),
   });
-  const output = [Buffer.from(`${formatTimestamp(0)}${'a'.repeat(2 * limits.logPatternWindow)}\n`)];
+  const output = [Buffer.from(`${formatTimestamp(0)}${'a'.repeat(20)}\n`)];
   const { signal } = new AbortController();
   await Promise.all([1, 2].map(() => filter.select(output, { pattern, signal }).next()));
   expect({ mostInARow, rests }).toEqual({ mostInARow: 1, rests: Array(6).fill(50) });

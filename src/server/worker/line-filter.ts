@@ -6,14 +6,11 @@
  */
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { sleep } from '../../async/sleep.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import type { LinePattern } from '../../formats/line-pattern.ts';
 import { isGap, parseTimedLines, type TimedLine } from '../../formats/timed-lines.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 const TURN_MS = 20;
-/** The windows of a long line overlap by this much, so a shorter match is never missed. */
-const OVERLAP_LENGTH = 1_024;
 
 export interface LineCriteria {
   readonly pattern?: LinePattern | undefined;
@@ -72,9 +69,11 @@ function* selectInSteps(
 function* matches(pattern: LinePattern, line: string): Generator<void, boolean> {
   // A terminal ends lines with a carriage return, before which `$` would not match.
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;
-  for (let from = 0; ; from += limits.logPatternWindow - OVERLAP_LENGTH) {
-    const isMatch = pattern.test(text.slice(from, from + limits.logPatternWindow));
+  const { windowLength } = pattern;
+  // The windows of a long line overlap, so a match of up to half a window is never missed.
+  for (let from = 0; ; from += Math.ceil(windowLength / 2)) {
+    const isMatch = pattern.test(text.slice(from, from + windowLength));
     yield;
-    if (isMatch || from + limits.logPatternWindow >= text.length) return isMatch;
+    if (isMatch || from + windowLength >= text.length) return isMatch;
   }
 }

@@ -62,8 +62,8 @@ export const logLimits = {
   logPatternLength: 256,
   /** Instructions of the compiled pattern. Protects the node's event loop. */
   logPatternSize: 300,
-  /** Characters of a line that are tested against a pattern at once. Protects the same. */
-  logPatternWindow: 8 * 1024,
+  /** Instructions of a pattern times the characters that it tests at once. Protects the same. */
+  logPatternSteps: 400_000,
   /** A longer line of output may be split into several. Protects the memory of its readers. */
   logLineBytes: 64 * 1024,
   /** Lines of its own log that a node keeps in memory for `logs --node`. Protects its memory. */
