@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// 60251969dfa8b5aac2dc169720dbcb4e63de432abde6de893097584b6d2dadd3
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -14010,6 +14010,22 @@ export interface operations {
               problem?: "missing" | "loss-accepted" | "unknown";
               sizeBytes?: number;
               application?: string;
+              policy?: {
+                schedules: {
+                  snapshot: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                  verify: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                };
+                keep: number;
+                copyTo: string[];
+                isDefault: boolean;
+                restoreMaxAgeMs?: number;
+              };
               protection?: {
                 state: "unprotected" | "pending" | "backed-up" | "none" | "cache";
                 reason?: string;

@@ -315,7 +315,7 @@ const backupPolicyViewSchema = z.strictObject({
   schedules: z.strictObject({ snapshot: schedulesSchema, verify: schedulesSchema }),
   keep: z.int(),
   copyTo: z.array(z.string()),
-  /** Nobody has chosen a schedule or a destination, so the limits of the default apply. */
+  /** No schedule or destination was chosen, so the limits of the default apply. */
   isDefault: z.boolean(),
   /** Set if missing data is restored automatically, from a backup up to this age. */
   restoreMaxAgeMs: z.optional(z.number()),
