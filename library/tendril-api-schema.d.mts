@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// b4f590c3f74bff0beb0ee9798261ace44d754ab5ce331d566814a571b10dab5f
+// 60251969dfa8b5aac2dc169720dbcb4e63de432abde6de893097584b6d2dadd3
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -5145,7 +5145,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_55d2b056: {
+    Shared_c2c7255d: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5266,8 +5266,6 @@ export interface components {
       outputs: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5313,7 +5311,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_c0ca9f27: {
+    Shared_634674b6: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5435,8 +5433,6 @@ export interface components {
       outputs: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5501,7 +5497,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_7078f9d2: {
+    Shared_8e7ef619: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5703,8 +5699,6 @@ export interface components {
       outputs: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5750,7 +5744,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_fb87d05c: {
+    Shared_f04160f1: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5874,8 +5868,6 @@ export interface components {
       outputs: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5921,7 +5913,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_bfa29b0f: {
+    Shared_36b8ac96: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6043,8 +6035,6 @@ export interface components {
       outputs: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6090,7 +6080,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_197855b0: {
+    Shared_65fcf932: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6102,7 +6092,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_55d2b056"] | components["schemas"]["Shared_c0ca9f27"] | components["schemas"]["Shared_7078f9d2"] | components["schemas"]["Shared_fb87d05c"] | components["schemas"]["Shared_bfa29b0f"];
+      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6141,7 +6131,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_1051ed14: {
+    Shared_beb90f52: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6249,11 +6239,10 @@ export interface components {
         object: string;
         path: string;
       }[];
+      /** @default [] */
       outputs?: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6293,7 +6282,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_f8e569d9: {
+    Shared_6d8c88a7: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6402,11 +6391,10 @@ export interface components {
         object: string;
         path: string;
       }[];
+      /** @default [] */
       outputs?: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6446,7 +6434,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_746a40a6: {
+    Shared_928dbe72: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6635,11 +6623,10 @@ export interface components {
         object: string;
         path: string;
       }[];
+      /** @default [] */
       outputs?: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6679,7 +6666,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_8a62b9cb: {
+    Shared_99064037: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6790,11 +6777,10 @@ export interface components {
         object: string;
         path: string;
       }[];
+      /** @default [] */
       outputs?: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6834,7 +6820,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_8babcfac: {
+    Shared_aa844836: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6943,11 +6929,10 @@ export interface components {
         object: string;
         path: string;
       }[];
+      /** @default [] */
       outputs?: {
         path: string;
         object: string;
-        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6987,7 +6972,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_b56cb1b8: {
+    Shared_095c1fc8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6999,7 +6984,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_1051ed14"] | components["schemas"]["Shared_f8e569d9"] | components["schemas"]["Shared_746a40a6"] | components["schemas"]["Shared_8a62b9cb"] | components["schemas"]["Shared_8babcfac"];
+      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -11417,7 +11402,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_197855b0"][];
+            items: components["schemas"]["Shared_65fcf932"][];
             next?: string;
           };
         };
@@ -11440,7 +11425,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_197855b0"];
+          "application/json": components["schemas"]["Shared_65fcf932"];
         };
       };
       default: {
@@ -11460,7 +11445,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_b56cb1b8"];
+        "application/json": components["schemas"]["Shared_095c1fc8"];
       };
     };
     responses: {
@@ -12203,7 +12188,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_b56cb1b8"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -14025,6 +14010,22 @@ export interface operations {
               problem?: "missing" | "loss-accepted" | "unknown";
               sizeBytes?: number;
               application?: string;
+              policy?: {
+                schedules: {
+                  snapshot: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                  verify: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                };
+                keep: number;
+                copyTo: string[];
+                isDefault: boolean;
+                restoreMaxAgeMs?: number;
+              };
               protection?: {
                 state: "unprotected" | "pending" | "backed-up" | "none" | "cache";
                 reason?: string;
@@ -14647,8 +14648,6 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
-              ttlMs?: number;
-              expiresInMs?: number;
             }[];
           };
         };
@@ -14674,8 +14673,6 @@ export interface operations {
             bytes: number;
             ifVersion?: number;
             sharedWith?: string[];
-            /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-            ttl?: number | string;
           }[];
         };
       };
@@ -14733,8 +14730,6 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
-            ttlMs?: number;
-            expiresInMs?: number;
           };
         };
       };
@@ -14747,9 +14742,7 @@ export interface operations {
   };
   getObjectAsChild: {
     parameters: {
-      query?: {
-        expires?: "true";
-      };
+      query?: never;
       path: {
         key: string;
       };
@@ -14766,8 +14759,6 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
-            ttlMs?: number;
-            expiresInMs?: number;
           };
         };
       };
@@ -14934,8 +14925,6 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
-              ttlMs?: number;
-              expiresInMs?: number;
             }[];
           };
         };
@@ -14949,9 +14938,7 @@ export interface operations {
   };
   getInstanceObject: {
     parameters: {
-      query?: {
-        expires?: "true";
-      };
+      query?: never;
       path: {
         id: string;
         key: string;
@@ -14969,8 +14956,6 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
-            ttlMs?: number;
-            expiresInMs?: number;
           };
         };
       };
@@ -14995,8 +14980,6 @@ export interface operations {
           sha256: string;
           bytes: number;
           ifVersion?: number;
-          /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-          ttl?: number | string;
         };
       };
     };
@@ -15011,8 +14994,6 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
-            ttlMs?: number;
-            expiresInMs?: number;
           };
         };
       };
@@ -16386,11 +16367,10 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
+              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
-                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16522,11 +16502,10 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
+              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
-                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16738,11 +16717,10 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
+              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
-                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16876,11 +16854,10 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
+              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
-                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -17012,11 +16989,10 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
+              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
-                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
-                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -18115,10 +18091,10 @@ export interface operations {
                       object: string;
                       path: string;
                     }[];
+                    /** @default [] */
                     outputs?: {
                       path: string;
                       object: string;
-                      ttl?: number | string;
                     }[];
                     timeout?: number;
                     offlineDeadline?: number;
