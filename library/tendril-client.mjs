@@ -1,5 +1,5 @@
 // An HTTP client that follows a self-organising service to the instance that Tendril has chosen for
-// it (docs/how-to/handover.md). It runs in browsers and in Node, and imports nothing. The service
+// it (docs/how-to/self-organising.md). It runs in browsers and in Node, and imports nothing. The service
 // needs tendril-server.mjs.
 // tendril-client.d.mts describes the interface.
 

@@ -1,5 +1,5 @@
 // Tells a Node server which of its users Tendril has moved to another instance, and serves the
-// requests of tendril-client.mjs (docs/how-to/handover.md). It has no dependencies.
+// requests of tendril-client.mjs (docs/how-to/self-organising.md). It has no dependencies.
 // tendril-server.d.mts describes the interface.
 import { EventEmitter } from 'node:events';
 import { get } from 'node:http';

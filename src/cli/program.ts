@@ -107,7 +107,7 @@ function programWithFlags(shell: Shell, words: readonly string[], isWhole: boole
       },
     })
     .exitOverride()
-    .addHelpText('after', isWhole ? afterHelp : FIRST_STEPS);
+    .addHelpText('after', () => (isWhole ? afterHelp() : FIRST_STEPS));
 }
 
 function asksForAllHelp(words: readonly string[]): boolean {

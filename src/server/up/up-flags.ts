@@ -152,13 +152,13 @@ function addUserFlags(command: Command): void {
   command
     .option(
       '--dns <ADDRESS:PORT>',
-      'answer DNS queries for services; the port is unauthenticated (see docs/how-to/dns.md)',
+      'answer DNS queries for services; the port is unauthenticated (see docs/how-to/self-organising.md)',
     )
     .option('--dns-zone <DOMAIN>', 'with --dns: the domain of the services: SERVICE.DOMAIN')
     .option('--no-dns', 'stop answering DNS queries')
     .option(
       '--user-positions <FILE>',
-      'user locations by IP address: an .mmdb city database, or CSV (see docs/how-to/dns.md)',
+      'user locations by IP address: an .mmdb city database, or CSV (see docs/how-to/self-organising.md)',
     );
 }
 

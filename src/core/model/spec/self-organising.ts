@@ -1,5 +1,5 @@
 /**
- * Self-organising services (docs/explanations/self-organising.md): what operators declare, what
+ * Self-organising services (docs/how-to/self-organising.md): what operators declare, what
  * nodes report about the users, and what a DNS server has to know to answer them.
  */
 

@@ -20,7 +20,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('resolve')
     .description(
-      'Shows which instance of a service DNS returns to a user with this address, and why (docs/how-to/dns.md).',
+      'Shows which instance of a service DNS returns to a user with this address, and why (docs/how-to/self-organising.md).',
     )
     .argument('<service>', 'name of the service')
     .requiredOption('--for <address>', 'address of the user');
