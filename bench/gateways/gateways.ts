@@ -29,6 +29,7 @@ export type SendDeployment = (gateway: number) => Promise<void>;
 export interface Burst {
   /** The CPU time of all replicas together. */
   readonly cpuMs: number;
+  /** Omits a decision whose leader was deposed before it learned of the commit. */
   readonly decisions: readonly DecisionTimes[];
 }
 
@@ -89,7 +90,9 @@ export class Gateways {
     // Reads make all replicas report, so they wait until the last decision has been made.
     await this.#untilQuiet();
     await site.until('all services run', async () => (await countRunning()) === sent, TIMEOUT_MS);
-    return this.#finish(sent);
+    const decisions = await this.#finish();
+    assert(decisions.length === sent, 'every request was traced');
+    return decisions;
   }
 
   /**
@@ -112,7 +115,10 @@ export class Gateways {
     const cpuMs = await measureCpuMs(pids, () =>
       Promise.all(targets.map((gateway) => this.#deploy(gateway, UNSTARTED_SUFFIX))),
     );
-    return { cpuMs, decisions: await this.#finish(requests) };
+    const isDecided = async () => (await site.api('root').instances()).length === requests;
+    await this.#untilQuiet();
+    await site.until('all services have an instance', isDecided, TIMEOUT_MS);
+    return { cpuMs, decisions: await this.#finish() };
   }
 
   async #untilQuiet(): Promise<void> {
@@ -125,10 +131,9 @@ export class Gateways {
   }
 
   /** Returns the times of the decisions, and deletes their services. */
-  async #finish(requests: number): Promise<readonly DecisionTimes[]> {
+  async #finish(): Promise<readonly DecisionTimes[]> {
     const { site } = this.#group;
     const decisions = computeDecisionTimes(await this.#takeTraces());
-    assert(decisions.length === requests, 'every request was traced');
     // A slow machine cannot answer a hundred deletions within the client's timeout, so they repeat.
     const deleteRemaining = async () => {
       const remaining = await site.api('root').services();
