@@ -125,7 +125,12 @@ test('a typed manifest survives Escape, Back, a reload and an expired session', 
     await page.goBack();
     await page.goForward();
   };
-  for (const interrupt of [() => page.keyboard.press('Escape'), leave, () => page.reload(), expire]) {
+  for (const interrupt of [
+    () => page.keyboard.press('Escape'),
+    leave,
+    () => page.reload(),
+    expire,
+  ]) {
     await interrupt();
     expect(await readManifest(await openDialog(page, 'Apply a file'))).toContain(typed);
   }

@@ -106,9 +106,9 @@ function Editor({
       text: opened.text,
       savedText,
       onChange: (text) => {
- clearError();
- setManifest({ name: null, text });
- },
+        clearError();
+        setManifest({ name: null, text });
+      },
       findErrors: (text) => findManifestErrors(text, namespace),
     });
     return () => editor.destroy();

@@ -14,8 +14,8 @@ import { superviseWebSocket } from '../../../api/web-sockets.ts';
 import { namespaceOfTarget } from '../../../core/access/scopes.ts';
 import type { ErrorCode } from '../../../core/model/errors.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
-import { debugLimits } from '../core/limits.ts';
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
+import { debugLimits } from '../core/limits.ts';
 import {
   type DebugAction,
   type DebugOrder,
@@ -115,12 +115,17 @@ export function execAllRoute(api: Api, context: RouteContext, openRelay: OpenDeb
       const selector = query.selector === undefined ? null : parseSelector(query.selector);
       if (selector?.ok === false) throw invalid('selector', selector.error);
       const action = { type: 'exec', command: query.command, hasInput: false } as const;
-      await (await openRelay()).serveSites(request.raw, orderOf(request, params.name, action), backend, {
-        selector: selector?.value ?? [],
-        parallel: query.parallel ?? debugLimits.execSitesAtOnce,
-        timeoutMs: query.timeoutMs,
-        checkUpgrade: () => superviseUpgrade(context, reply),
-      });
+      await (await openRelay()).serveSites(
+        request.raw,
+        orderOf(request, params.name, action),
+        backend,
+        {
+          selector: selector?.value ?? [],
+          parallel: query.parallel ?? debugLimits.execSitesAtOnce,
+          timeoutMs: query.timeoutMs,
+          checkUpgrade: () => superviseUpgrade(context, reply),
+        },
+      );
       reply.hijack();
     },
   );

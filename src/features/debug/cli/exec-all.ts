@@ -30,7 +30,8 @@ export async function execAtSites(
   let printer = new LogPrinter(shell);
   const show = async (event: SiteEvent) => {
     if (isJson) await writeOutput(shell.stdout, formatJson(event, 0));
-    if (event.type === 'sites') [sites, printer] = [event.sites, new LogPrinter(shell, event.sites)];
+    if (event.type === 'sites')
+      [sites, printer] = [event.sites, new LogPrinter(shell, event.sites)];
     else if (!('line' in event)) results.set(event.site, event);
     else if (!isJson) {
       const stream = event.type === 'errors' ? shell.stderr : shell.stdout;

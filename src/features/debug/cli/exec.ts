@@ -46,13 +46,21 @@ export function register(program: Command, shell: Shell): void {
       ).conflicts(['stdin', 'tty']),
     )
     .addOption(
-      new Option('-l, --selector <labels>', 'like --all-sites, for the Sites with these labels')
-        .implies({ allSites: true }),
+      new Option(
+        '-l, --selector <labels>',
+        'like --all-sites, for the Sites with these labels',
+      ).implies({ allSites: true }),
     )
     .option('--parallel <count>', 'with --all-sites: sites at once (default: 100)', wholeNumber)
-    .option('--timeout <duration>', 'with --all-sites: kill it at a site after this time', durationOption)
+    .option(
+      '--timeout <duration>',
+      'with --all-sites: kill it at a site after this time',
+      durationOption,
+    )
     .addOption(
-      new Option('-o, --output <format>', 'with --all-sites: labelled text, or JSON lines').choices(['text', 'json']),
+      new Option('-o, --output <format>', 'with --all-sites: labelled text, or JSON lines').choices(
+        ['text', 'json'],
+      ),
     );
   addExamples(
     command,

@@ -12,6 +12,7 @@ import { ACTIONS_HEADER } from '../../../api/access/forwarded-actions.ts';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { contextFromParent, type TraceContext } from '../../../core/model/trace.ts';
 import type { RecordedAction } from '../../../core/model/views/audit.ts';
 import { listHostPermissions } from '../../../core/orchestrator/access/host-requests.ts';
@@ -23,6 +24,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { AuditOutbox } from '../../../server/orchestrator/audit-outbox.ts';
 import type { SoleNode } from '../../../server/orchestrator/dial-child.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
+import type { SiteChoice } from '../api/debug.ts';
 import {
   chooseTarget,
   type DebugCandidates,
@@ -31,12 +33,9 @@ import {
   findForUser,
   findNodeTarget,
 } from '../core/debug-targets.ts';
-import { splitSitePath } from '../../../core/model/sites/site-path.ts';
-import type { SiteChoice } from '../api/debug.ts';
 import { type ExecSite, findExecSites } from '../core/exec-sites.ts';
-import type { SiteEvent, SiteResult } from '../core/site-events.ts';
-import { runAtSite } from './site-command.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
+import type { SiteEvent, SiteResult } from '../core/site-events.ts';
 import {
   controlFrame,
   failureFrame,
@@ -46,6 +45,7 @@ import {
   sendHeartbeat,
   writeFrame,
 } from '../formats/debug-frames.ts';
+import { runAtSite } from './site-command.ts';
 
 export interface DebugRelayComponents {
   readonly clock: Clock;

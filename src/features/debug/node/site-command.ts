@@ -50,7 +50,11 @@ export async function runAtSite(
         await sendLines(frame.type, frame.bytes);
       else if (frame?.type === 'exited') return { type: 'exited', site, exitCode: frame.exitCode };
       else if (frame?.type === 'failed')
-        return { type: 'failed', site, problem: `${frame.code.replaceAll('_', ' ')}: ${frame.problem}` };
+        return {
+          type: 'failed',
+          site,
+          problem: `${frame.code.replaceAll('_', ' ')}: ${frame.problem}`,
+        };
     }
   } catch (error) {
     if (timeout.signal.aborted) problem = 'timed out';

@@ -11,9 +11,9 @@ import { showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { fullId, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { newRunId } from '../core/run-id.ts';
 import type { RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
-import { newRunId } from '../core/run-id.ts';
 import { setOption } from './run-options.ts';
 import { endAs, explainWait, showRun, streamPart } from './run-output.ts';
 

@@ -12,8 +12,8 @@ import { useAttempt } from '../../actions/use-attempt.ts';
 import { request } from '../../api/client.ts';
 import { RequestError } from '../../api/error.ts';
 import { usePolling } from '../../api/use-polling.ts';
-import { useDraft } from '../../state/draft.ts';
 import { ErrorNotice } from '../../components/states.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { type NewToken, TokenOnce } from './create-token.tsx';
 import { FIRST_ROLE, manifestOf, RoleFields, useBindings, userCommand } from './roles.tsx';
 

@@ -9,8 +9,8 @@ import { Table } from '../../components/table.tsx';
 import { serviceCondition } from '../../state/health.ts';
 import { applications, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
-import { QuestionButtons } from '../questions/question-buttons.tsx';
 import { Missing } from '../missing.tsx';
+import { QuestionButtons } from '../questions/question-buttons.tsx';
 import { RolloutSection, useRollout } from '../rollouts/rollout-section.tsx';
 import { SERVICE_COLUMNS } from '../services/service-list.tsx';
 import { ApplicationData } from '../volumes/data-sections.tsx';
@@ -44,7 +44,12 @@ export function ApplicationPage({ name }: { readonly name: string }) {
     <Page
       title={name}
       badge={<Badge {...serviceCondition(application)} />}
-      actions={<><QuestionButtons kind="application" name={name} /><ApplicationActions application={application} /></>}
+      actions={
+        <>
+          <QuestionButtons kind="application" name={name} />
+          <ApplicationActions application={application} />
+        </>
+      }
     >
       <ApplicationNotices application={application} />
       <Facts facts={facts} />

@@ -9,8 +9,8 @@ import { useAttempt } from '../../actions/use-attempt.ts';
 import { request } from '../../api/client.ts';
 import { RequestError } from '../../api/error.ts';
 import { Dialog } from '../../components/dialog.tsx';
-import { useDraft } from '../../state/draft.ts';
 import { ErrorNotice, Notice } from '../../components/states.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { commandFor, type KeyEdit, type KeyTarget, keyEdit, pathOfKeys } from './keys.ts';
 
 interface TypedKeys {
@@ -178,11 +178,12 @@ function Review({ review, onSaved, onBack }: ReviewProps) {
   // Each step removes the element that had the focus.
   const title = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => title.current?.focus(), [isSaved]);
-  const save = () => attempt(async () => {
- await sendKeys(target, change, preview);
- onSaved();
- setSaved(true);
- });
+  const save = () =>
+    attempt(async () => {
+      await sendKeys(target, change, preview);
+      onSaved();
+      setSaved(true);
+    });
   const isChanged = result.effect !== 'unchanged';
   const heading = isChanged ? 'Preview: nothing has been saved yet' : 'There is nothing to save';
   const effects = describeEffects(preview);

@@ -119,6 +119,7 @@ function note(rows: Map<string, SiteOutput>, event: SiteEvent): void {
   if (!('line' in event)) row.result = event;
   else {
     const output = `${row.output}${event.line}\n`;
-    row.output = output.length > OUTPUT_CHARACTERS ? `…${output.slice(-OUTPUT_CHARACTERS)}` : output;
+    row.output =
+      output.length > OUTPUT_CHARACTERS ? `…${output.slice(-OUTPUT_CHARACTERS)}` : output;
   }
 }

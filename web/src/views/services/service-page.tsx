@@ -27,8 +27,8 @@ import { clusterPath, href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
-import { QuestionButtons } from '../questions/question-buttons.tsx';
 import { Missing } from '../missing.tsx';
+import { QuestionButtons } from '../questions/question-buttons.tsx';
 import { RolloutSection, useRollout } from '../rollouts/rollout-section.tsx';
 import { ServiceAddresses, ServiceCertificates } from './published.tsx';
 import { rowsOfService, SiteTable } from './site-table.tsx';
@@ -51,7 +51,12 @@ export function ServicePage({ name }: { readonly name: string }) {
     <Page
       title={name}
       badge={<Badge {...serviceCondition(service)} />}
-      actions={<><QuestionButtons kind="service" name={name} />{mayChange && <ServiceActions service={service} versions={versions} />}</>}
+      actions={
+        <>
+          <QuestionButtons kind="service" name={name} />
+          {mayChange && <ServiceActions service={service} versions={versions} />}
+        </>
+      }
     >
       <WhyUnplaced instances={own} />
       <ServiceNotices service={service} instances={own} />

@@ -1,15 +1,15 @@
 /** Shows the commands that connect a new site. */
 import { useState } from 'preact/hooks';
+import { isName } from '../../../../src/core/base/ids.ts';
+import { chooseJoinUrl } from '../../../../src/features/install/core/join-command.ts';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
 import { isProxied } from '../../api/session.ts';
-import { isName } from '../../../../src/core/base/ids.ts';
-import { chooseJoinUrl } from '../../../../src/features/install/core/join-command.ts';
 import { usePolling } from '../../api/use-polling.ts';
-import { NameProblem, TextField } from '../../components/text-field.tsx';
-import { useDraft } from '../../state/draft.ts';
 import { Dialog } from '../../components/dialog.tsx';
 import { Notice } from '../../components/states.tsx';
+import { NameProblem, TextField } from '../../components/text-field.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { sites } from '../../state/places.ts';
 import { clusterPath, href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';

@@ -1,7 +1,5 @@
 /** The machines that have enrolled, each with a button that approves it as a site. */
 import { isName } from '../../../../src/core/base/ids.ts';
-import { NameProblem, TextField } from '../../components/text-field.tsx';
-import { useDraft } from '../../state/draft.ts';
 import type {
   WaitingListView,
   WaitingMachine,
@@ -11,6 +9,8 @@ import { approveSite } from '../../actions/actions.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import { Section } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { NameProblem, TextField } from '../../components/text-field.tsx';
+import { useDraft } from '../../state/draft.ts';
 import { user } from '../../state/user.ts';
 
 const COLUMNS: readonly TableColumn<WaitingMachine>[] = [

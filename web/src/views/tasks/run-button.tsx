@@ -20,9 +20,7 @@ export function RunButton({ task }: { readonly task: TaskView }) {
 function RunDialog({ task: { name, spec }, onClose }: Closable & { readonly task: TaskView }) {
   const [typed, forget] = useDraft<Record<string, string>>(`run ${name}`, {});
   // The id stays the same if the request is repeated, so that the task runs once.
-  const [id] = useState(() =>
-    fullId(newRunId(shortName(name), Math.random()), namespaceOf(name)),
-  );
+  const [id] = useState(() => fullId(newRunId(shortName(name), Math.random()), namespaceOf(name)));
   const given = new Map(
     Object.entries(typed.value).filter(([key]) => Object.hasOwn(spec.parameters, key)),
   );

@@ -69,7 +69,12 @@ export function RunPage({ name: id }: { readonly name: string }) {
 function Parts({ run: { id, parts, state } }: { readonly run: RunView }) {
   const [clicked, setChosen] = useState<number | null>(null);
   // A failed run opens on a part that has failed.
-  const chosen = clicked ?? Math.max(0, parts.findIndex((one) => one.state === state));
+  const chosen =
+    clicked ??
+    Math.max(
+      0,
+      parts.findIndex((one) => one.state === state),
+    );
   const part = parts[chosen];
   const chooser: TableColumn<NumberedPart> = {
     title: 'Part',
