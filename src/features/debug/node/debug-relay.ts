@@ -33,9 +33,9 @@ import {
   findForUser,
   findNodeTarget,
 } from '../core/debug-targets.ts';
-import { type ExecSite, findExecSites } from '../core/exec-sites.ts';
+import { findExecSites } from '../core/exec-sites.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
-import type { SiteEvent, SiteResult } from '../core/site-events.ts';
+import type { SiteEvent } from '../core/site-events.ts';
 import {
   controlFrame,
   failureFrame,
@@ -45,7 +45,7 @@ import {
   sendHeartbeat,
   writeFrame,
 } from '../formats/debug-frames.ts';
-import { runAtSite } from './site-command.ts';
+import { runAtSites } from './site-command.ts';
 
 export interface DebugRelayComponents {
   readonly clock: Clock;
@@ -116,31 +116,21 @@ export class DebugRelay {
       );
     checkUpgrade();
     await this.#record(candidates.what.replace(' ', '/'), order, backend.recordAction);
-    this.#upgrade(request, backend, async (webSocket) => {
+    const open = (site: string) => {
+      // A release may have replaced the instances while this site waited for its turn.
+      const [current] = this.#findCandidates(written, backend.principal);
+      const own = { ...order, site };
+      const soleNode = this.#components.soleNode()?.name;
+      return this.#open(chooseTarget(this.#context(), current, own, soleNode), own);
+    };
+    this.#upgrade(request, backend, (webSocket) => {
       const user = new DebugSocket(webSocket);
       const send = (event: SiteEvent) => user.send(Buffer.from(JSON.stringify(event)));
       const closed = new AbortController();
-      const { signal } = closed;
       webSocket.once('close', () => closed.abort());
-      const run = async ({ isOnline, name: site, path }: ExecSite): Promise<SiteResult> => {
-        if (!isOnline) return { type: 'offline', site, problem: 'offline' };
-        const open = () => {
-          // A release may have replaced the instances while this site waited for its turn.
-          const [current] = this.#findCandidates(written, backend.principal);
-          const own = { ...order, site: path };
-          const soleNode = this.#components.soleNode()?.name;
-          return this.#open(chooseTarget(this.#context(), current, own, soleNode), own);
-        };
-        const { clock } = this.#components;
-        return runAtSite({ clock, open, send }, { signal, site, timeoutMs });
-      };
-      await send({ type: 'sites', sites: sites.map(({ name }) => name) });
-      const runInTurn = async () => {
-        for (let site = sites.shift(); site && !signal.aborted; site = sites.shift())
-          await send(await run(site));
-      };
-      await Promise.all(Array.from({ length: parallel }, runInTurn));
-      user.close();
+      const init = { parallel, signal: closed.signal, timeoutMs };
+      const { clock } = this.#components;
+      void runAtSites({ clock, open, send }, sites, init).finally(() => user.close());
     });
   }
 

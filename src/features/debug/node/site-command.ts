@@ -1,28 +1,45 @@
-/** Runs the command of `exec --all-sites` at one site, and turns its frames into events. */
+/** Runs the command of `exec --all-sites` at each site, and turns its frames into events. */
 import type { Duplex } from 'node:stream';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { ExecSite } from '../core/exec-sites.ts';
 import type { SiteEvent, SiteResult } from '../core/site-events.ts';
 import { parseFrame, readFrames, sendHeartbeat } from '../formats/debug-frames.ts';
 
 export interface SiteCommandComponents {
   readonly clock: Clock;
-  readonly open: () => Promise<Duplex>;
+  readonly open: (path: string) => Promise<Duplex>;
   readonly send: (event: SiteEvent) => Promise<void>;
 }
 
 export interface SiteCommandInit {
-  readonly site: string;
+  readonly parallel: number;
   readonly timeoutMs: number | undefined;
   /** Aborts when the client disconnects, which kills the command. */
   readonly signal: AbortSignal;
 }
 
-export async function runAtSite(
+export async function runAtSites(
+  components: SiteCommandComponents,
+  sites: readonly ExecSite[],
+  init: SiteCommandInit,
+): Promise<void> {
+  await components.send({ type: 'sites', sites: sites.map(({ name }) => name) });
+  const waiting = [...sites];
+  const runInTurn = async () => {
+    for (let site = waiting.shift(); site && !init.signal.aborted; site = waiting.shift())
+      await components.send(await runAtSite(components, site, init));
+  };
+  await Promise.all(Array.from({ length: init.parallel }, runInTurn));
+}
+
+async function runAtSite(
   { clock, open, send }: SiteCommandComponents,
-  { signal, site, timeoutMs }: SiteCommandInit,
+  { isOnline, name: site, path }: ExecSite,
+  { signal, timeoutMs }: SiteCommandInit,
 ): Promise<SiteResult> {
+  if (!isOnline) return { type: 'offline', site, problem: 'offline' };
   const lines = { output: new LineSplitter(), errors: new LineSplitter() };
   const sendLines = async (type: keyof typeof lines, bytes?: Buffer) => {
     for (const line of lines[type].take(bytes)) await send({ type, site, line });
@@ -41,7 +58,7 @@ export async function runAtSite(
   const cancelTimeout = timeoutMs && clock.startTimer(timeoutMs, () => timeout.abort());
   let problem = 'the connection to the site was lost; the command may have run';
   try {
-    stream = await open();
+    stream = await open(path);
     ended.addEventListener('abort', reset);
     ended.throwIfAborted();
     for await (const bytes of readFrames(stream)) {
