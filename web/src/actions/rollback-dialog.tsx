@@ -9,11 +9,11 @@ import type { Action } from './actions.ts';
 import { reportOutcome } from './outcome.tsx';
 
 /** Oldest first. */
-export type ReleaseHistory = readonly (HistoryRow & { readonly version: number })[];
+export type NumberedHistory = readonly (HistoryRow & { readonly version: number })[];
 
 interface RollbackProps {
   readonly name: string;
-  readonly history: ReleaseHistory;
+  readonly history: NumberedHistory;
   readonly actionFor: (name: string, to: number) => Action;
 }
 
@@ -50,7 +50,7 @@ function RollbackDialog({ name, history, actionFor, onClose }: RollbackProps & C
 }
 
 interface VersionSelectProps {
-  readonly history: ReleaseHistory;
+  readonly history: NumberedHistory;
   /** 0 until a version is chosen. */
   readonly value: number;
   readonly onChange: (version: number) => void;

@@ -2,7 +2,7 @@
 import type { RolloutView } from '../../../../src/core/model/rollouts/view-schema.ts';
 import { Section } from '../../components/page.tsx';
 import { instances } from '../../state/live.ts';
-import { rowsOfService, type SiteRow, SiteTable, urgencyOf } from '../services/site-table.tsx';
+import { rowsOfService, SiteTable, type SiteTableRow, urgencyOf } from '../services/site-table.tsx';
 import type { LiveApplication } from './live-application.ts';
 
 interface ApplicationSitesProps {
@@ -35,6 +35,6 @@ export function ApplicationSites({ application, rollout }: ApplicationSitesProps
 }
 
 /** Completed services sort last, so that a site with a running one shows as running. */
-function isDone({ condition }: SiteRow): boolean {
+function isDone({ condition }: SiteTableRow): boolean {
   return condition.label === 'completed';
 }

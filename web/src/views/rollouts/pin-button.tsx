@@ -13,13 +13,13 @@ import {
 } from '../../actions/action-dialog.tsx';
 import { pinSite } from '../../actions/actions.ts';
 import { reportOutcome } from '../../actions/outcome.tsx';
-import { type ReleaseHistory, VersionSelect } from '../../actions/rollback-dialog.tsx';
+import { type NumberedHistory, VersionSelect } from '../../actions/rollback-dialog.tsx';
 import { may } from '../../state/user.ts';
 
 interface PinProps {
   readonly rollout: RolloutView;
   readonly site: RolloutSiteView;
-  readonly history: ReleaseHistory;
+  readonly history: NumberedHistory;
 }
 
 export function mayPin({ actions, name }: RolloutView): boolean {

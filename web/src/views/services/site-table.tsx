@@ -9,7 +9,7 @@ import type {
 } from '../../../../src/core/model/rollouts/view-schema.ts';
 import type { InstanceView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { SiteServiceView, SiteView } from '../../../../src/services/sites/core/schema.ts';
-import type { ReleaseHistory } from '../../actions/rollback-dialog.tsx';
+import type { NumberedHistory } from '../../actions/rollback-dialog.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { stateColumn } from '../../components/columns.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -30,7 +30,7 @@ import { siteCondition } from '../sites/site-filter.ts';
 import { conditionAtSite, LastContact } from '../sites/site-parts.tsx';
 import { groupInstances, type InstancesAtSite, siteOf } from './sites.ts';
 
-export interface SiteRow {
+export interface SiteTableRow {
   /** The site's path. Empty for this orchestrator's own nodes, and null for unplaced instances. */
   readonly path: string | null;
   readonly condition: HealthCondition;
@@ -44,14 +44,14 @@ export interface SiteRow {
   readonly progress?: RolloutSiteView & { readonly wave: string };
 }
 
-const SITE_COLUMNS: readonly TableColumn<SiteRow>[] = [
+const SITE_COLUMNS: readonly TableColumn<SiteTableRow>[] = [
   {
     title: 'Site',
     width: '8rem',
     value: nameOf,
     cell: (row) => (row.path ? <a href={clusterHref(row.path)}>{row.path}</a> : nameOf(row)),
   },
-  { ...stateColumn<SiteRow>(({ condition }) => condition), width: '7rem' },
+  { ...stateColumn<SiteTableRow>(({ condition }) => condition), width: '7rem' },
   {
     title: 'Ready',
     width: '4rem',
@@ -69,7 +69,7 @@ const SITE_COLUMNS: readonly TableColumn<SiteRow>[] = [
   },
 ];
 
-const REASON_COLUMN: TableColumn<SiteRow> = {
+const REASON_COLUMN: TableColumn<SiteTableRow> = {
   title: 'Reason',
   wraps: true,
   value: ({ progress, reason }) => `${reason} ${progress?.reason ?? ''}`,
@@ -89,10 +89,10 @@ const REASON_COLUMN: TableColumn<SiteRow> = {
 };
 
 interface SiteTableProps {
-  readonly rows: readonly SiteRow[];
+  readonly rows: readonly SiteTableRow[];
   /** Null for a service of a parent or of an application, and until the response has arrived. */
   readonly rollout: RolloutView | null;
-  readonly history: ReleaseHistory;
+  readonly history: NumberedHistory;
   /** Adds the buttons that operate the row's service at its site. */
   readonly hasLifecycle?: boolean;
 }
@@ -102,7 +102,7 @@ export function SiteTable({ hasLifecycle, history, rollout, rows: own }: SiteTab
     (a, b) => urgencyOf(b) - urgencyOf(a),
   );
   const hasPins = rollout !== null && mayPin(rollout);
-  const actions: TableColumn<SiteRow> = {
+  const actions: TableColumn<SiteTableRow> = {
     title: 'Actions',
     width: hasLifecycle ? '16rem' : '5rem',
     value: () => '',
@@ -131,8 +131,8 @@ export function SiteTable({ hasLifecycle, history, rollout, rows: own }: SiteTab
   );
 }
 
-function rolloutColumns({ kind, name, version, waves }: RolloutView): TableColumn<SiteRow>[] {
-  const wantedAt = ({ path, progress }: SiteRow) =>
+function rolloutColumns({ kind, name, version, waves }: RolloutView): TableColumn<SiteTableRow>[] {
+  const wantedAt = ({ path, progress }: SiteTableRow) =>
     progress?.pinnedTo ??
     findSite(path ?? '')?.releases?.find((one) => one.kind === kind && one.name === name)?.wanted ??
     version;
@@ -156,7 +156,7 @@ function rolloutColumns({ kind, name, version, waves }: RolloutView): TableColum
 }
 
 /** Adds each site's part in the rollout, and the sites that do not run anything of it yet. */
-function withProgress(rows: readonly SiteRow[], { waves }: RolloutView): SiteRow[] {
+function withProgress(rows: readonly SiteTableRow[], { waves }: RolloutView): SiteTableRow[] {
   const byName = new Map(rows.map((row) => [nameOf(row), row]));
   for (const { name: wave, sites } of waves)
     for (const site of sites) {
@@ -166,25 +166,28 @@ function withProgress(rows: readonly SiteRow[], { waves }: RolloutView): SiteRow
   return [...byName.values()];
 }
 
-function rowOfAbsent(site: RolloutSiteView): SiteRow {
+function rowOfAbsent(site: RolloutSiteView): SiteTableRow {
   const path = site.name === status.value?.name ? '' : site.name;
   return { path, condition: rolloutCondition(site), ready: 0, wanted: 0, version: '', reason: '' };
 }
 
 /** Healthy sites come last, even after those where the service is stopped. */
-export function urgencyOf({ condition, progress }: SiteRow): number {
+export function urgencyOf({ condition, progress }: SiteTableRow): number {
   const rank = ({ health }: HealthCondition) => (health === 'good' ? -1 : severityOf(health));
   return Math.max(rank(condition), progress ? rank(rolloutCondition(progress)) : -1);
 }
 
-export function rowsOfService(service: ServiceView, instances: readonly InstanceView[]): SiteRow[] {
+export function rowsOfService(
+  service: ServiceView,
+  instances: readonly InstanceView[],
+): SiteTableRow[] {
   const reported = reportedRows(service);
   const covered = new Set(reported.map(({ path }) => path?.split('/', 1)[0]));
   const others = groupInstances(instances, siteOf).filter(({ key }) => !key || !covered.has(key));
   return [...reported, ...others.map(rowOfInstances)];
 }
 
-function reportedRows({ name: shown, owner }: ServiceView): SiteRow[] {
+function reportedRows({ name: shown, owner }: ServiceView): SiteTableRow[] {
   const { name } = splitServiceKey(shown);
   const declaredAt = owner === 'user' ? 'here' : 'above';
   return sites.value.flatMap((site) => {
@@ -202,7 +205,7 @@ function reportedRows({ name: shown, owner }: ServiceView): SiteRow[] {
   });
 }
 
-function rowOfInstances({ key, instances, ready }: InstancesAtSite<string | null>): SiteRow {
+function rowOfInstances({ key, instances, ready }: InstancesAtSite<string | null>): SiteTableRow {
   const [worst] = instances
     .map((instance) => ({ reason: instance.reason, condition: instanceCondition(instance) }))
     .sort((a, b) => severityOf(b.condition.health) - severityOf(a.condition.health));
@@ -216,6 +219,6 @@ function rowOfInstances({ key, instances, ready }: InstancesAtSite<string | null
   };
 }
 
-function nameOf({ path }: SiteRow): string {
+function nameOf({ path }: SiteTableRow): string {
   return path === '' ? (status.value?.name ?? '') : (path ?? 'not placed');
 }
