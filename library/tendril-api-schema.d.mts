@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 9e29679a36a4ab5332a33a2c0ba1960dc68e87b526f0c33c3caad8abe657b8d4
+// 190874768d2a25ae44191a4e467518fb337b1544e2abbec9f5a0757a1a937144
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -9197,7 +9197,7 @@ export interface components {
       warnings: string[];
       error?: components["schemas"]["Shared_da58d046"];
     };
-    Shared_a09106fd: {
+    Shared_6e074147: {
       kind: "Application" | "Service";
       name: string;
       version: number;
@@ -9205,6 +9205,7 @@ export interface components {
       state: "progressing" | "awaiting-approval" | "paused" | "halted" | "rolling-back" | "complete";
       reason: string;
       silentSites?: string[];
+      actions?: ("promote" | "pause" | "resume" | "abort" | "pin")[];
       isUrgent?: boolean;
       startedAtMs: number;
       waves: {
@@ -9216,6 +9217,7 @@ export interface components {
           state: "queued" | "staging" | "staged" | "updating" | "active" | "failed" | "offline" | "skipped" | "pinned" | "rolled-back";
           version: number | null;
           commit?: string;
+          pinnedTo?: number;
           reason: string;
           hold?: "release" | "parent" | "clock" | "window" | "lock";
           untilMs?: number;
@@ -19065,7 +19067,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_a09106fd"][];
+            items: components["schemas"]["Shared_6e074147"][];
           };
         };
       };
@@ -19089,7 +19091,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_a09106fd"];
+          "application/json": components["schemas"]["Shared_6e074147"];
         };
       };
       default: {
