@@ -21,8 +21,6 @@ export interface DemoExample {
   readonly sites: readonly DemoSite[];
   /** For the root and the clusters. Paths are relative to the demo's directory. */
   readonly orchestratorFlags?: readonly string[];
-  /** The time limit of `--once`, if the example needs more than the default. */
-  readonly onceBoundMs?: number;
   /** Runs before any process starts. Throws if this machine lacks what the example needs. */
   prepare?(directory: string): Promise<void>;
   /** Explains each step as it happens. Throws if a step has the wrong result. */

@@ -69,15 +69,14 @@ async function demonstrate(choice: Arguments): Promise<number> {
     return 1;
   }
   const { once } = choice;
-  const boundMs = DEMO_EXAMPLES.get(choice.example ?? '')?.onceBoundMs ?? ONCE_BOUND_MS;
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => interrupt.abort());
   let overdue = false;
   const bound = setTimeout(() => {
     overdue = true;
-    interrupt.abort(new Error(`the demo did not finish within ${boundMs / 1000} s`));
-  }, boundMs);
+    interrupt.abort(new Error(`the demo did not finish within ${ONCE_BOUND_MS / 1000} s`));
+  }, ONCE_BOUND_MS);
   if (!once) clearTimeout(bound);
   // The reader of the output has closed it.
   process.stdout.on('error', () => interrupt.abort());
