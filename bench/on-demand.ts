@@ -138,6 +138,7 @@ async function measureBursts(
 ): Promise<readonly BurstPair[]> {
   const runs = isQuick ? 3 : BURSTS;
   const pairs: BurstPair[] = [];
+  await group.measureBurst(BURST_REQUESTS, NODES); // compiles the code, so it is not counted
   for (let run = 1; run <= runs; run += 1) {
     logProgress(`bursts at one and at six gateways: run ${run} of ${runs}`);
     const alone = await group.measureBurst(BURST_REQUESTS, 1);
