@@ -36,12 +36,44 @@ test('the pages for contributors name only files that exist', () => {
   expect(missing).toEqual([]);
 });
 
-test('docs/adr/README.md lists every decision', () => {
+const notes = readdirSync(join(root, 'docs/adr')).filter((name) => /^\d{4}-.*\.md$/.test(name));
+
+test('docs/adr/README.md lists every design note', () => {
   const index = read('docs/adr/README.md');
-  const decisions = readdirSync(join(root, 'docs/adr')).filter((name) =>
-    /^\d{4}-.*\.md$/.test(name),
+  expect(notes.filter((name) => !index.includes(`(${name})`))).toEqual([]);
+});
+
+test('there are at most 50 design notes, with 25,000 words in all', () => {
+  const words = [...notes, 'README.md'].flatMap((name) => read(`docs/adr/${name}`).match(/\S+/g));
+  expect(notes.length).toBeLessThanOrEqual(50);
+  expect(words.length).toBeLessThanOrEqual(25_000);
+  expect(new Set(notes.map((name) => name.slice(0, 4))).size).toBe(notes.length);
+});
+
+test.each(notes)('%s has the four parts of a design note, and amends no other', (name) => {
+  const text = read(`docs/adr/${name}`);
+  expect(text.slice(0, 7)).toBe(`# ${name.slice(0, 4)} `);
+  expect(text.match(/(?<=^## ).*/gm)).toEqual([
+    'Problem',
+    'Decision',
+    'Rejected alternatives',
+    'Costs',
+  ]);
+  expect(text).not.toMatch(
+    /^Status:|\b(amend|extend|replace|supersede)e?[sd]( by)? (\[?(ADR |\d{4})|\[[^\]]*\]\(\d{4}-)/im,
   );
-  expect(decisions.filter((name) => !index.includes(`(${name})`))).toEqual([]);
+});
+
+test('every cited design note exists', () => {
+  const numbers = notes.map((name) => name.slice(0, 4));
+  const missing = ourFiles()
+    .filter((path) => /\.(tsx?|mjs|md|ya?ml)$/.test(path))
+    .flatMap((path) =>
+      [...read(path).matchAll(/\bADR[\s*/#]+(\d{4})/g)]
+        .filter(([, number = '']) => !numbers.includes(number))
+        .map(([, number]) => `${path}: ${number}`),
+    );
+  expect(missing).toEqual([]);
 });
 
 /** Large tools that few commands need are packages of their own. */
