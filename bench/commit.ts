@@ -9,7 +9,7 @@
  * cores, to show the limit of disk and links.
  *
  * The longest step of the core is the longest time that other inputs, such as heartbeats, had to
- * wait. A step that exceeds the current election timeout can change the leader (ADR 0088). Such a
+ * wait. A step that exceeds the current election timeout can change the leader (ADR 0010). Such a
  * run is repeated and counted.
  *
  * The core limits placements, not the log: deciding and applying share one thread.

@@ -1,6 +1,6 @@
 /**
  * The time from the start of `tendril exec -it` to the first prompt, through a root and a cluster
- * (ADR 0033). OpenSSH crosses the same links in the same run.
+ * (ADR 0043). OpenSSH crosses the same links in the same run.
  *
  * A desk, a root, a cluster and a node are in network namespaces of their own. Each of the three
  * links between them has a round trip of 20 ms. The time runs from the start of `tendril exec web

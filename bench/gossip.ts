@@ -1,5 +1,5 @@
 /**
- * SWIM with Lifeguard (ADR 0026): how soon the members of a new cluster know each other, how often
+ * SWIM with Lifeguard (ADR 0048): how soon the members of a new cluster know each other, how often
  * healthy members are declared dead, and how soon a cluster knows that a member is cut off.
  *
  * The first part needs root, for eight network namespaces with round trips of a millisecond. Each

@@ -1,6 +1,6 @@
 /**
- * How soon real clients follow a move from one site to another (ADR 0074), and how soon an urgent
- * instance displaces another one (ADR 0075).
+ * How soon real clients follow a move from one site to another (ADR 0047), and how soon an urgent
+ * instance displaces another one (ADR 0035).
  *
  * A root and two sites with one node each, in network namespaces, so it needs root. A client keeps
  * its connection to an instance at the first site, and sends two requests a second. Its link is

@@ -1,5 +1,5 @@
 /**
- * The bytes that an image and its updates put on a site's uplink (ADR 0105), beside the bytes of
+ * The bytes that an image and its updates put on a site's uplink (ADR 0034), beside the bytes of
  * `docker pull` from the same registry.
  *
  * A root fetches images from `docker-registry` for a site with six nodes. A proxy counts all bytes

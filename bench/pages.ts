@@ -1,5 +1,5 @@
 /**
- * Fills the recorded figures into the README and the docs (ADR 0123). A figure is a link to its
+ * Fills the recorded figures into the README and the docs (ADR 0004). A figure is a link to its
  * benchmark on the results page, with the figure's name as the title. A table stands between the
  * lines `[//]: # (bench NAME)` and `[//]: # (end)`, which Markdown does not render.
  */

@@ -1,5 +1,5 @@
 /**
- * Connections between services (ADR 0031), beside other programs that pass on the same streams
+ * Connections between services (ADR 0040), beside other programs that pass on the same streams
  * between the same two ends in the same run.
  *
  * All programs are real processes. Each comparison runs in turn with Tendril,

@@ -1,6 +1,6 @@
 /**
  * The downtime of a stateful service at a one-box site that loses its uplink during an update
- * (ADR 0066). The root and the site are real processes, and a client probes the service's port.
+ * (ADR 0025). The root and the site are real processes, and a client probes the service's port.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 /**
- * Upgrades: how often the package crosses the slow link of each site (ADR 0035).
+ * Upgrades: how often the package crosses the slow link of each site (ADR 0045).
  *
  * A root has 20 sites, each with an orchestrator and three workers, and each worker runs an
  * instance. All are real processes on this machine. A proxy limits the link of each site to 10

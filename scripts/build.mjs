@@ -181,7 +181,7 @@ async function bundleProgram({ name, entry }, constants, plugins = []) {
   return { files, metafile, inputs: [], packages: [] };
 }
 
-/** Bundles the commands of a node as modules, and all others as one script (ADR 0073). */
+/** Bundles the commands of a node as modules, and all others as one script (ADR 0003). */
 async function bundleTendril(program, constants) {
   const commands = await compile({
     entryPoints: { commands: 'src/start.ts' },

@@ -165,7 +165,7 @@ So we describe such a protocol as data: who sends what to whom, in which order, 
 - **Safety**: no participant gets a message that it does not expect, and no message is left over.
 - **Progress**: the session can reach its end from every state. No participant waits for ever.
 
-If one of them does not hold, the test prints the shortest sequence of events that shows the fault. A monitor compares the messages of simulated or [real processes](#check-real-processes) with the protocol, and names the first one that does not fit. The code is in \`src/features/micro-clouds/core/protocol/\`, and [ADR 0027](../adr/0027-session-types.md) has the reasons.
+If one of them does not hold, the test prints the shortest sequence of events that shows the fault. A monitor compares the messages of simulated or [real processes](#check-real-processes) with the protocol, and names the first one that does not fit. The code is in \`src/features/micro-clouds/core/protocol/\`, and [ADR 0048](../adr/0048-micro-clouds.md) has the reasons.
 
 ## How Tendril forms a cluster
 

@@ -1,5 +1,5 @@
 /**
- * Builds all packages of the current commit twice, checks them and signs them (ADR 0122).
+ * Builds all packages of the current commit twice, checks them and signs them (ADR 0045).
  *
  *   node scripts/release.mjs (--key FILE | --unsigned) [--tag TAG] [--out FOLDER] [--node PATH]...
  *

@@ -1,7 +1,7 @@
 /**
  * Chooses the version of tendril that runs: the installed one, or a newer one from an upgrade
- * (ADR 0035). It loads the version into its own process. Only a trial has a child process. If the
- * version needs another Node, the launcher first starts itself again with that one (ADR 0095).
+ * (ADR 0045). It loads the version into its own process. Only a trial has a child process. If the
+ * version needs another Node, the launcher first starts itself again with that one (ADR 0045).
  */
 import { pathToFileURL } from 'node:url';
 import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';

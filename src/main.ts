@@ -1,7 +1,7 @@
 /**
  * The entry point of the program. The launcher starts it.
  *
- * The build bundles start.ts twice (ADR 0073). The commands of a node load small modules on first
+ * The build bundles start.ts twice (ADR 0003). The commands of a node load small modules on first
  * use, which saves memory. All others run from one precompiled script, which saves time.
  */
 import { isCalled } from './cli/called-command.ts';

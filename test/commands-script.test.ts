@@ -1,4 +1,4 @@
-/** What keeps the start of a command fast, checked without timing anything (ADR 0073). */
+/** What keeps the start of a command fast, checked without timing anything (ADR 0003). */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';

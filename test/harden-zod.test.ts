@@ -1,4 +1,4 @@
-/** The changes to the bundled zod (ADR 0126). Other unit tests use the original. */
+/** The changes to the bundled zod (ADR 0020). Other unit tests use the original. */
 import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import { runInThisContext } from 'node:vm';

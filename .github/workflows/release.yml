@@ -1,4 +1,4 @@
-# Builds, checks and signs the packages of a tag, and attaches them to a draft release (ADR 0122).
+# Builds, checks and signs the packages of a tag, and attaches them to a draft release (ADR 0045).
 name: Release
 
 on:

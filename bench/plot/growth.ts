@@ -1,4 +1,4 @@
-/** Plots of a figure over a size, both on a logarithmic scale (ADR 0042). */
+/** Plots of a figure over a size, both on a logarithmic scale (ADR 0012). */
 import { linePlot, type Series } from './plot.ts';
 import type { Axis } from './scale.ts';
 

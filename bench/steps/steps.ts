@@ -6,7 +6,7 @@
  * and 20 services start two instances for each node. The nodes report instances, heartbeats and
  * readings for a minute. Then a snapshot is taken, one node in a hundred is lost, and the services
  * are deleted. The benchmark times each step of the core, and reports the longest one for each kind
- * of input. Pauses of the garbage collector count in the first figure. ADR 0045 names the steps
+ * of input. Pauses of the garbage collector count in the first figure. ADR 0012 names the steps
  * that this does not cover.
  */
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';

@@ -1,4 +1,4 @@
-/** The downtime of a Postgres that moves within its site, beside two passes of rsync (ADR 0093). */
+/** The downtime of a Postgres that moves within its site, beside two passes of rsync (ADR 0032). */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

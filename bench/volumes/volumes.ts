@@ -1,5 +1,5 @@
 /**
- * Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0090).
+ * Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0031).
  *
  * A one-box site runs Debian's Postgres with a table of 1 GB, behind a link that the kernel limits
  * to 100 Mbit/s. `--megabytes 100` makes the table smaller. The benchmark takes a snapshot, adds 10

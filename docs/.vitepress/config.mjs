@@ -1,5 +1,5 @@
 /**
- * The documentation site (ADR 0064). The pages are plain Markdown that also has to work on GitHub
+ * The documentation site (ADR 0004). The pages are plain Markdown that also has to work on GitHub
  * and in a package, so this file adapts VitePress to the pages.
  */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';

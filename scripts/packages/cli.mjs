@@ -1,4 +1,4 @@
-/** The command line and the libraries: an npm package without native code (ADR 0101). */
+/** The command line and the libraries: an npm package without native code (ADR 0015). */
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../steps/root.mjs';

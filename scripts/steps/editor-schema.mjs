@@ -1,4 +1,4 @@
-/** Generates what the dashboard's editor knows about manifests (ADR 0121). */
+/** Generates what the dashboard's editor knows about manifests (ADR 0044). */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Changes zod in the bundle, so that a megabyte of JSON from a hostile site or registry cannot take
- * a gigabyte to validate (ADR 0126). zod has no options for this.
+ * a gigabyte to validate (ADR 0020). zod has no options for this.
  */
 import { readFileSync } from 'node:fs';
 

@@ -1,4 +1,4 @@
-/** Assigns each test file to a tier and a shard, and says how it runs (ADR 0060). */
+/** Assigns each test file to a tier and a shard, and says how it runs (ADR 0004). */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.mjs';

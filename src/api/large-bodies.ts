@@ -1,5 +1,5 @@
 /**
- * Keeps large requests from costing a replica its leadership (ADR 0088). Validating a thousand runs
+ * Keeps large requests from costing a replica its leadership (ADR 0010). Validating a thousand runs
  * blocks a small machine for most of a second, so such requests are announced to the log first, and
  * are then validated one per turn of the event loop.
  */

@@ -1,5 +1,5 @@
 /**
- * Paginates long lists, and sends them without delaying heartbeats (ADR 0045).
+ * Paginates long lists, and sends them without delaying heartbeats (ADR 0012).
  *
  * Invariants:
  *  - paging/stable-cursor: The cursor is a name, so each item that exists throughout appears on

@@ -1,5 +1,5 @@
 /**
- * Gives an authenticated request its span (ADR 0077). Writes are always traced. Reads and frequent
+ * Gives an authenticated request its span (ADR 0043). Writes are always traced. Reads and frequent
  * writes are traced only on request, so that a dashboard or a batch of runs causes no spans.
  */
 import { randomBytes } from 'node:crypto';

@@ -1,5 +1,5 @@
 /**
- * The one loop that keeps a machine as it should be (ADR 0159). Each probe compares one part of the
+ * The one loop that keeps a machine as it should be (ADR 0039). Each probe compares one part of the
  * machine with what is wanted, and repairs or reports the difference. Events only wake a probe, so
  * a missed event delays a repair but never prevents it.
  *

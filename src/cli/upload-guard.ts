@@ -1,5 +1,5 @@
 /**
- * Decides which local data may leave this machine (ADR 0049). A manifest or a folder may come from
+ * Decides which local data may leave this machine (ADR 0020). A manifest or a folder may come from
  * someone else, who then chooses what the command line reads.
  *
  *  - upload/disclose-outside-files: A file from outside a project is sent only if the user has

@@ -1,5 +1,5 @@
 /**
- * Searches for an orchestrator whose known addresses do not work (ADR 0083).
+ * Searches for an orchestrator whose known addresses do not work (ADR 0008).
  *
  *  - discovery/only-while-disconnected: A member does not search while its link is open, nor when
  *    the link reopens within a few seconds.

@@ -2,7 +2,7 @@ const PIECES_MAX = 256;
 
 /**
  * Collects bytes whose sender chooses the size of the pieces. A Buffer takes several hundred bytes
- * of memory however short it is, so the pieces are merged as they arrive (ADR 0126).
+ * of memory however short it is, so the pieces are merged as they arrive (ADR 0020).
  */
 export class ByteCollector {
   length = 0;

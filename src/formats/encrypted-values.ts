@@ -1,5 +1,5 @@
 /**
- * Values that users encrypt for an orchestrator (ADR 0113): X25519 with a new key for each value
+ * Values that users encrypt for an orchestrator (ADR 0028): X25519 with a new key for each value
  * (RFC 7748), HKDF with SHA-256 (RFC 5869) and AES-256-GCM. The text is `tendril-encrypted(...)`
  * around the new public key, the tag and the ciphertext, in base64url.
  *

@@ -62,7 +62,7 @@ export const NO_EXPIRY = '9999-12-31T23:59:59Z';
 
 /**
  * The role that a replica's certificate proves, or null for any other certificate. Only a replica
- * with the CA key can obtain a certificate that never expires (ADR 0144).
+ * with the CA key can obtain a certificate that never expires (ADR 0014).
  */
 export function certifiedRoleOf(
   certificate: Pick<X509Certificate, 'subjectAltName' | 'validTo'> | null,

@@ -1,6 +1,6 @@
 /**
  * Checks a certificate's key and extensions before OpenSSL decodes them. A key on a crafted
- * elliptic curve blocks the thread for a quarter of a second (ADR 0124).
+ * elliptic curve blocks the thread for a quarter of a second (ADR 0020).
  */
 import { limits } from '../core/base/limits/limits.ts';
 import {

@@ -1,5 +1,5 @@
 /**
- * Tokens that are valid at one cluster only (ADR 0053). The secret of a user's token is also the
+ * Tokens that are valid at one cluster only (ADR 0016). The secret of a user's token is also the
  * seed of an Ed25519 key. Clusters get the public key. A site token has the CA of one cluster in
  * place of the issuer's, and a signature of that CA's fingerprint in place of the secret.
  *

@@ -1,6 +1,6 @@
 /**
  * Checks a peer's certificates before OpenSSL parses them, which a crafted chain can drag out for a
- * minute (ADR 0124, ADR 0125). Node has no hook there, so this module takes the first records,
+ * minute (ADR 0020). Node has no hook there, so this module takes the first records,
  * finds the Certificate message in them, and then hands the same bytes to OpenSSL. It can only
  * refuse a connection; OpenSSL still does all of the authentication.
  *

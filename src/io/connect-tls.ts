@@ -1,4 +1,4 @@
-/** The client's side of a TLS handshake, with limits on what a hostile server costs (ADR 0125). */
+/** The client's side of a TLS handshake, with limits on what a hostile server costs (ADR 0020). */
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { assert } from '../core/base/assert.ts';
 import { SCREEN_OPTIONS, screenHandshake } from './certificate-screen.ts';

@@ -1,6 +1,6 @@
 /**
  * Loads a script of the build together with its V8 code cache, so that a command does not compile
- * the same code on every start (ADR 0073).
+ * the same code on every start (ADR 0003).
  *
  * V8 executes a cache as it is, so a cache must be as trustworthy as the script. Only the build
  * writes one, next to the script, and no other place is ever searched. V8 compares only the length

@@ -1,5 +1,5 @@
 /**
- * Calls a node or a cluster over a connection that the child has dialled (ADR 0007). Each request
+ * Calls a node or a cluster over a connection that the child has dialled (ADR 0008). Each request
  * has its own connection. All failures are `CodedError`s.
  */
 import type { IncomingMessage } from 'node:http';

@@ -1,5 +1,5 @@
 /**
- * Serves the dashboard's files (ADR 0036). They contain no data, so unauthenticated clients may
+ * Serves the dashboard's files (ADR 0044). They contain no data, so unauthenticated clients may
  * read them. Import this module with `await import()`, because it locates the files relative to its
  * own place in `dist/chunks/`.
  */

@@ -1,6 +1,6 @@
 /**
  * Chooses the HTTP proxy for a destination from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`
- * (ADR 0081). No standard defines these variables, so the rules follow Go's, which Docker and K3s
+ * (ADR 0008). No standard defines these variables, so the rules follow Go's, which Docker and K3s
  * apply on the same machine.
  */
 import { BlockList, isIP } from 'node:net';

@@ -1,6 +1,6 @@
 /**
  * Intercepts the encrypted bytes that a TLS socket receives, until the handshake has been screened
- * (ADR 0124). This relies on internals of Node, as they are in Node 26.
+ * (ADR 0020). This relies on internals of Node, as they are in Node 26.
  */
 import { readSync } from 'node:fs';
 import type { Duplex } from 'node:stream';

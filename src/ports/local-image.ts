@@ -1,4 +1,4 @@
-/** A container image whose files are on this machine (ADR 0104). */
+/** A container image whose files are on this machine (ADR 0034). */
 import type { FileBlob } from '../core/model/spec/artifact.ts';
 
 /** A file in the blob store. Its hash has been verified, but its contents are not trusted. */

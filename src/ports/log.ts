@@ -63,7 +63,7 @@ export interface Log {
    * `index` must already have been delivered.
    */
   compact(snapshot: Uint8Array, index: number): Promise<void>;
-  /** Warns that requests of this total size are about to block the event loop (ADR 0088). */
+  /** Warns that requests of this total size are about to block the event loop (ADR 0010). */
   expectWork?(bytes: number): void;
   /** Finishes the write in progress, drops the waiting proposals, and then resolves. */
   close(): Promise<void>;

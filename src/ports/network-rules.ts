@@ -1,5 +1,5 @@
 /**
- * This machine's firewall rules for the instances of a node (ADR 0031, 0055, 0117). The rules
+ * This machine's firewall rules for the instances of a node (ADR 0040, 0041). The rules
  * persist after this program exits.
  */
 import type { PortSpec } from '../core/model/spec/service.ts';

@@ -1,4 +1,4 @@
-/** A scheduling policy supplied by the operator (ADR 0040). */
+/** A scheduling policy supplied by the operator (ADR 0035). */
 import type { PolicyQuery, PolicyResponse } from '../core/model/policy-module.ts';
 
 export interface PolicyModule {

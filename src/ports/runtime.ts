@@ -106,7 +106,7 @@ export interface PlacedArtifact {
   readonly seedFiles?: readonly FolderFile[] | undefined;
 }
 
-/** What an instance may reach, and who may reach it (ADR 0031). */
+/** What an instance may reach, and who may reach it (ADR 0040). */
 export interface InstanceNetwork {
   /** Addresses by name, for the `/etc/hosts` of the instance. */
   readonly hosts: Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 /**
  * A child's key and certificate. The certificate is renewed before it expires, and both are
- * replaced when the parent has rotated its CA (ADR 0102):
+ * replaced when the parent has rotated its CA (ADR 0014):
  *
  *   obtain a certificate for a new key -> store both -> confirm the key -> reconnect
  */

@@ -1,5 +1,5 @@
 /**
- * A node consists of subsystems: parts that start and stop with it (ADR 0018).
+ * A node consists of subsystems: parts that start and stop with it (ADR 0002).
  *
  *  - subsystems/start-in-order: A subsystem starts after those that stand before it in the list,
  *    and stops before them.

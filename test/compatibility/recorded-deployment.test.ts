@@ -1,6 +1,6 @@
 /**
  * This program on the disks that release 0.1.0 has left after a power cut: a root, a one-box site
- * with a volume, and backups of both (ADR 0120). Each test continues where the previous one ends.
+ * with a volume, and backups of both (ADR 0005). Each test continues where the previous one ends.
  */
 import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Who reaches the ports of a container (ADR 0055), with a real node, engine and firewall. It
+ * Who reaches the ports of a container (ADR 0041), with a real node, engine and firewall. It
  * changes the firewall, so call it only within `inOwnNetwork`.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';

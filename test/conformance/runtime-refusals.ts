@@ -1,4 +1,4 @@
-/** The part of the suite in runtime.ts about what a runtime cannot do (ADR 0037). */
+/** The part of the suite in runtime.ts about what a runtime cannot do (ADR 0036). */
 import { expect, it } from 'vitest';
 import { ABILITIES, type Ability, isAble } from '../../src/core/model/spec/runtime-abilities.ts';
 import { API_VERSION, type RuntimeName, serviceSchema } from '../../src/core/model/spec/service.ts';

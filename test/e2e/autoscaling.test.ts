@@ -1,4 +1,4 @@
-/** A real program under real load, at a one-box site that is cut off from the root (ADR 0078). */
+/** A real program under real load, at a one-box site that is cut off from the root (ADR 0035). */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Services that use others on the same node, at the same site, and at another one (ADR 0031). */
+/** Services that use others on the same node, at the same site, and at another one (ADR 0040). */
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** The dashboard in a real browser (ADR 0036). Further cases are in test/long. */
+/** The dashboard in a real browser (ADR 0044). Further cases are in test/long. */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Users who keep their connections are handed over, at a site without its root (ADR 0074). */
+/** Users who keep their connections are handed over, at a site without its root (ADR 0047). */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { HandoverRig } from '../rig/handover.ts';
 

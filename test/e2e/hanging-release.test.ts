@@ -1,4 +1,4 @@
-/** A release that never becomes ready, and its fix, with real processes (ADR 0066). */
+/** A release that never becomes ready, and its fix, with real processes (ADR 0025). */
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
 

@@ -1,4 +1,4 @@
-/** Two teams share three nodes (ADR 0041). test/security/namespaces.test.ts has twelve. */
+/** Two teams share three nodes (ADR 0017). test/security/namespaces.test.ts has twelve. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { expectHidden, shareNodes, Team } from '../rig/two-teams.ts';

@@ -1,4 +1,4 @@
-/** A service that follows its users, at a site that is cut off from the root (ADR 0024). */
+/** A service that follows its users, at a site that is cut off from the root (ADR 0047). */
 import { rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * An operator runs one Compose project with Postgres at two shops (ADR 0072): values and secrets
+ * An operator runs one Compose project with Postgres at two shops (ADR 0023): values and secrets
  * for each site, waves, a bad release, and a restore. Each test continues from the previous one.
  * They check only what users see, so they hold however releases and data are stored.
  */

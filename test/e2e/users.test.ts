@@ -1,4 +1,4 @@
-/** A user of the root works at a site, also while the site is cut off (ADR 0041). */
+/** A user of the root works at a site, also while the site is cut off (ADR 0017). */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { asHolderOf } from '../rig/token-holder.ts';

@@ -1,4 +1,4 @@
-/** Machines whose clocks are wrong for a while (ADR 0054), with real processes and libfaketime. */
+/** Machines whose clocks are wrong for a while (ADR 0013), with real processes and libfaketime. */
 import { chmod, mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What the dashboard gets from the TLS port and from `tendril dashboard` (ADR 0036). */
+/** What the dashboard gets from the TLS port and from `tendril dashboard` (ADR 0044). */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { get } from 'node:http';

@@ -1,5 +1,5 @@
 /**
- * The paths between two nodes (ADR 0118 and 0119), with default flags. The site ulm has its
+ * The paths between two nodes (ADR 0040), with default flags. The site ulm has its
  * orchestrator and three nodes on one LAN behind NAT. The node `cloud` is below the root.
  */
 import { execFile } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** Large specs and configs on their way to a one-box site, over a slow link (ADR 0128). */
+/** Large specs and configs on their way to a one-box site, over a slow link (ADR 0021). */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

@@ -1,4 +1,4 @@
-/** Large specs in the state of a root, across a power cut and a restore (ADR 0130). */
+/** Large specs in the state of a root, across a power cut and a restore (ADR 0021). */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** A unikernel moves between the nodes of a cluster while it runs (ADR 0038). */
+/** A unikernel moves between the nodes of a cluster while it runs (ADR 0032). */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

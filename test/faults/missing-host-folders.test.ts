@@ -1,4 +1,4 @@
-/** A per-site container whose host folder is on a second disk, with Docker (ADR 0057). */
+/** A per-site container whose host folder is on a second disk, with Docker (ADR 0030). */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A per-site database at a one-box site whose data goes missing (ADR 0057). */
+/** A per-site database at a one-box site whose data goes missing (ADR 0030). */
 import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

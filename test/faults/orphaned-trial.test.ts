@@ -1,4 +1,4 @@
-/** A version on trial does not outlive its launcher (ADR 0035). */
+/** A version on trial does not outlive its launcher (ADR 0045). */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';

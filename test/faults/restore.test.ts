@@ -1,4 +1,4 @@
-/** Starts a root from an old copy of its data directory, which needs no review (ADR 0058). */
+/** Starts a root from an old copy of its data directory, which needs no review (ADR 0033). */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

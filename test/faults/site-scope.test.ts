@@ -1,4 +1,4 @@
-/** Two one-box shops below a region. Neither may reach the database of the other (ADR 0052). */
+/** Two one-box shops below a region. Neither may reach the database of the other (ADR 0040). */
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A Linux guest through root, cluster and node, with the real QEMU (ADR 0037). */
+/** A Linux guest through root, cluster and node, with the real QEMU (ADR 0036). */
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';

@@ -1,4 +1,4 @@
-/** Gives a folder a path far beyond PATH_MAX, as a hostile container can (ADR 0148). */
+/** Gives a folder a path far beyond PATH_MAX, as a hostile container can (ADR 0038). */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Two nodes, `near` and `far`, and users with real clients (ADR 0074). Services start on `far`,
+ * Two nodes, `near` and `far`, and users with real clients (ADR 0047). Services start on `far`,
  * and a user is moved to `near` once its link to `far` is slow.
  */
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 /**
- * A host that tries to attract members which search their LAN (ADR 0083). It passes each query on,
+ * A host that tries to attract members which search their LAN (ADR 0008). It passes each query on,
  * returns the real response with its own address, and floods both sides. It prints `forged` for
  * each such response, and `dialled` if a member connects to it.
  */

@@ -1,5 +1,5 @@
 /**
- * A future version of tendril: this checkout with the next protocol version (ADR 0062). It treats
+ * A future version of tendril: this checkout with the next protocol version (ADR 0005). It treats
  * configs as new in that version, and sends a field that this one lacks. Tests of an upgrade to
  * this checkout use earlier-release.ts instead.
  */

@@ -1,4 +1,4 @@
-/** An application is updated and rolled back as a whole (ADR 0072), in virtual time. */
+/** An application is updated and rolled back as a whole (ADR 0022), in virtual time. */
 
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';

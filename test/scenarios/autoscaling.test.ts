@@ -1,4 +1,4 @@
-/** Autoscaled services in virtual time, with the real agents and orchestrators (ADR 0078). */
+/** Autoscaled services in virtual time, with the real agents and orchestrators (ADR 0035). */
 import { describe, expect, it } from 'vitest';
 import { CodedError } from '../../src/core/model/errors.ts';
 import { Scenario, specOf } from '../sim/scenario.ts';

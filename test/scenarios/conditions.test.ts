@@ -1,4 +1,4 @@
-/** Nodes that stay connected but cannot run their instances (ADR 0082), in virtual time. */
+/** Nodes that stay connected but cannot run their instances (ADR 0039), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';

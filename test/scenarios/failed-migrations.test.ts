@@ -1,4 +1,4 @@
-/** A till with a fixed port, whose migration fails or rejects a newer schema (ADR 0151). */
+/** A till with a fixed port, whose migration fails or rejects a newer schema (ADR 0025). */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';

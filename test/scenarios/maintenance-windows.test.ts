@@ -1,4 +1,4 @@
-/** A site stages a version at once, and activates it in its window (ADR 0110), in virtual time. */
+/** A site stages a version at once, and activates it in its window (ADR 0026), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { findHold } from '../../src/services/maintenance/core/holds.ts';

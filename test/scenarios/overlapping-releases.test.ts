@@ -1,4 +1,4 @@
-/** Releases that arrive at a site before it has judged the previous one (ADR 0066). */
+/** Releases that arrive at a site before it has judged the previous one (ADR 0025). */
 
 import { describe, expect, test } from 'vitest';
 import { LockingPrograms } from '../../src/sim/locking-programs.ts';

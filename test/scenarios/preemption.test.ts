@@ -1,4 +1,4 @@
-/** Priority and preemption in a tree (ADR 0075), in virtual time. */
+/** Priority and preemption in a tree (ADR 0035), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';

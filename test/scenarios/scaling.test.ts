@@ -1,4 +1,4 @@
-/** Clusters with a ScalingPolicy grow and shrink with their load, in virtual time (ADR 0025). */
+/** Clusters with a ScalingPolicy grow and shrink with their load, in virtual time (ADR 0048). */
 
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';

@@ -1,6 +1,6 @@
 /**
  * A site finishes or rolls back an update without its uplink, whatever the kind of `replicas` and
- * whenever the link or the power fails (ADR 0066), in virtual time.
+ * whenever the link or the power fails (ADR 0025), in virtual time.
  */
 
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Versions pass through waves of sites (ADR 0109), in virtual time. */
+/** Versions pass through waves of sites (ADR 0026), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { AlertTable } from '../../src/features/alerts/core/alerts.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';

@@ -1,4 +1,4 @@
-/** Two teams share twelve nodes at three sites without seeing each other (ADR 0041). */
+/** Two teams share twelve nodes at three sites without seeing each other (ADR 0017). */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

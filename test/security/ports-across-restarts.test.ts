@@ -1,4 +1,4 @@
-/** A developer waits for a moment in which a port of a one-box site is not bound (ADR 0140). */
+/** A developer waits for a moment in which a port of a one-box site is not bound (ADR 0041). */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

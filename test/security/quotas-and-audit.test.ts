@@ -1,4 +1,4 @@
-/** Quotas, rate limits and the audit trail, with real processes (ADR 0043). */
+/** Quotas, rate limits and the audit trail, with real processes (ADR 0021). */
 import { readdirSync, statSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Tendril has one thread, so work that grows faster than its input lets one request freeze a node
- * (ADR 0049).
+ * (ADR 0020).
  */
 import { dirname, join } from 'node:path';
 import { runInNewContext } from 'node:vm';

@@ -1,4 +1,4 @@
-/** A root and two one-box shops, each with its own payment key (ADR 0068). */
+/** A root and two one-box shops, each with its own payment key (ADR 0019). */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

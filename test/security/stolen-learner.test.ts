@@ -1,4 +1,4 @@
-/** What the files of a learner give a thief, in a group with two voters (ADR 0144). */
+/** What the files of a learner give a thief, in a group with two voters (ADR 0014). */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

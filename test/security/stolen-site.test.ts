@@ -1,4 +1,4 @@
-/** What the files of a machine give a thief, in a tree with a region and two sites (ADR 0053). */
+/** What the files of a machine give a thief, in a tree with a region and two sites (ADR 0016). */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

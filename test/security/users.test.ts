@@ -1,4 +1,4 @@
-/** Users and their tokens in a tree of three levels, through the command line (ADR 0041). */
+/** Users and their tokens in a tree of three levels, through the command line (ADR 0017). */
 
 import { once } from 'node:events';
 import { readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Deployments whose wall clocks are wrong, or are set while they run (ADR 0084). */
+/** Deployments whose wall clocks are wrong, or are set while they run (ADR 0013). */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { problemsIn } from '../../src/core/model/conditions.ts';

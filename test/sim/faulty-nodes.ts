@@ -1,4 +1,4 @@
-/** Faults of nodes that stay connected (ADR 0082), and the tests of releases that meet them. */
+/** Faults of nodes that stay connected (ADR 0039), and the tests of releases that meet them. */
 import { expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';

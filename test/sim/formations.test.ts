@@ -1,4 +1,4 @@
-/** Clusters that are formed from free nodes, in virtual time (ADR 0025). */
+/** Clusters that are formed from free nodes, in virtual time (ADR 0048). */
 import { expect, it } from 'vitest';
 import { runSeed } from './simulations.ts';
 

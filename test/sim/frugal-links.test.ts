@@ -1,4 +1,4 @@
-/** Heartbeats follow from how soon a child's loss must be noticed (ADR 0085), in virtual time. */
+/** Heartbeats follow from how soon a child's loss must be noticed (ADR 0009), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { sleep } from '../../src/async/sleep.ts';
 import { must } from '../../src/core/base/assert.ts';

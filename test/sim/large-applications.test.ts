@@ -1,4 +1,4 @@
-/** The work of a step grows at most quadratically with an application's size (ADR 0153). */
+/** The work of a step grows at most quadratically with an application's size (ADR 0012). */
 import { expect, onTestFinished, test } from 'vitest';
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
 import { OrchestratorState } from '../../src/core/orchestrator/state/state.ts';

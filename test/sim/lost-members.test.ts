@@ -1,4 +1,4 @@
-/** Members of a formed cluster that are gone for long get a successor from the pool (ADR 0025). */
+/** Members of a formed cluster that are gone for long get a successor from the pool (ADR 0048). */
 import { expect, test } from 'vitest';
 import { MINUTE_MS, membersOf, openWorld, settle, topology } from './seeded/lost-members.ts';
 import { runSeed } from './simulations.ts';

@@ -1,4 +1,4 @@
-/** A cluster that moves to another topology of the same file keeps running (ADR 0025). */
+/** A cluster that moves to another topology of the same file keeps running (ADR 0048). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';

@@ -1,4 +1,4 @@
-/** A shop that receives releases before it has judged the previous one (ADR 0066). */
+/** A shop that receives releases before it has judged the previous one (ADR 0025). */
 import { Prng, pick } from '../../src/core/base/prng.ts';
 import { closeWindows, SHOP, WaveFleet } from './wave-fleet.ts';
 

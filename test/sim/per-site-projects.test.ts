@@ -1,4 +1,4 @@
-/** A per-site Compose project follows the values of its sites (ADR 0072), in virtual time. */
+/** A per-site Compose project follows the values of its sites (ADR 0023), in virtual time. */
 import { expect, test } from 'vitest';
 import { assert, must } from '../../src/core/base/assert.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';

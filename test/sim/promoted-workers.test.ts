@@ -1,4 +1,4 @@
-/** A worker of a formed cluster that becomes a voter (ADR 0025). */
+/** A worker of a formed cluster that becomes a voter (ADR 0048). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';

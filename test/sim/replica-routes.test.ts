@@ -1,4 +1,4 @@
-/** Links between replicas in networks of any shape, in virtual time (ADR 0076). */
+/** Links between replicas in networks of any shape, in virtual time (ADR 0011). */
 import { expect, test } from 'vitest';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { Prng } from '../../src/core/base/prng.ts';

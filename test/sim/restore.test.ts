@@ -1,4 +1,4 @@
-/** What a restored orchestrator sends to its children, before and after the review (ADR 0092). */
+/** What a restored orchestrator sends to its children, before and after the review (ADR 0033). */
 
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';

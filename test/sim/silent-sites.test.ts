@@ -1,4 +1,4 @@
-/** A rollout without waves, in which a site goes offline before its verdict (ADR 0151). */
+/** A rollout without waves, in which a site goes offline before its verdict (ADR 0025). */
 
 import { describe, expect, test } from 'vitest';
 import { noticesOf } from '../../src/core/model/views/notices.ts';

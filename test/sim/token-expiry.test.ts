@@ -1,4 +1,4 @@
-/** Tokens at a root that reboots with wrong clocks (ADR 0084), in virtual time. */
+/** Tokens at a root that reboots with wrong clocks (ADR 0013), in virtual time. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import type { TokenRole } from '../../src/core/model/token.ts';

@@ -1,4 +1,4 @@
-/** Update locks (ADR 0111), in virtual time. */
+/** Update locks (ADR 0026), in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';

@@ -1,6 +1,6 @@
 /**
  * No automatic step takes a node with a volume from its formed cluster
- * (volumes/no-silent-replacement, ADR 0057).
+ * (volumes/no-silent-replacement, ADR 0030).
  */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';

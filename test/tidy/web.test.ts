@@ -1,4 +1,4 @@
-/** Rules for the code of the dashboard (ADR 0036). */
+/** Rules for the code of the dashboard (ADR 0044). */
 import { expect, test } from 'vitest';
 import { isForTests, sourceFiles } from './source-files.ts';
 

@@ -1,5 +1,5 @@
 /**
- * The entry point of the dashboard (ADR 0036).
+ * The entry point of the dashboard (ADR 0044).
  *
  *  - dashboard/no-html-injection: Text from the API is never interpreted as HTML.
  */

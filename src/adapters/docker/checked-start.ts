@@ -3,7 +3,7 @@
  *
  *  - docker/kernel-mounts-stay: No link that the node can read in a container's layers or volumes
  *    leads a mount to /, /dev, /proc or /sys. A link that appears during the start is the OCI
- *    runtime's concern, because an engine offers no pause between mounting and running (ADR 0147).
+ *    runtime's concern, because an engine offers no pause between mounting and running (ADR 0038).
  */
 
 import * as z from 'zod/mini';

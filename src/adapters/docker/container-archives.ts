@@ -76,7 +76,7 @@ export async function openArchives(
     },
     async write(given, archive) {
       // Podman writes to the source of a stopped container's mount, even a read-only one. The
-      // container can exit at any time, and any path can lead there through a link (ADR 0141).
+      // container can exit at any time, and any path can lead there through a link (ADR 0038).
       if (Mounts?.some(({ RW }) => !RW) && (await api.version()).isPodman)
         throw new CodedError(
           'copy_failed',

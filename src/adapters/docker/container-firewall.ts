@@ -1,6 +1,6 @@
 /**
  * Starts a container behind temporary firewall rules, so that its closed ports are not exposed
- * during the start (ADR 0055). The final rules need the container's address and network namespace,
+ * during the start (ADR 0041). The final rules need the container's address and network namespace,
  * which the engine assigns only once the program is running.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Compares a created container with the request for it (ADR 0049). An engine may reinterpret a
+ * Compares a created container with the request for it (ADR 0020). An engine may reinterpret a
  * field and create something other than what was requested.
  *
  *  - docker/inspect-before-start: A container starts only if the engine reports the requested

@@ -1,5 +1,5 @@
 /**
- * A log in etcd, shared by all replicas of an orchestrator (ADR 0011). Each replica runs one loop:
+ * A log in etcd, shared by all replicas of an orchestrator (ADR 0010). Each replica runs one loop:
  * it follows the log while another replica leads, tries to become leader when there is none,
  * appends while it leads, and then follows again.
  *

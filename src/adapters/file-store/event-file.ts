@@ -1,4 +1,4 @@
-/** The file that keeps an orchestrator's events across restarts (ADR 0034). */
+/** The file that keeps an orchestrator's events across restarts (ADR 0043). */
 import { limits } from '../../core/base/limits/limits.ts';
 import { type EventView, eventViewSchema } from '../../core/model/views/views.ts';
 import { RecordFile } from './record-file.ts';

@@ -5,7 +5,7 @@
  *  - broker/only-node-publishes: A client whose id is the name in its certificate is the node
  *    itself. Only this client may publish, and only on the node's own topics. Its connection is the
  *    link. A second such client replaces the first one, whose link is reported as closed
- *    (uplink/reopen-on-loss). Copies of a machine are refused before they get here (ADR 0103).
+ *    (uplink/reopen-on-loss). Copies of a machine are refused before they get here (ADR 0015).
  *  - broker/read-only-watchers: Clients with other ids and the same certificate are watchers, which
  *    may subscribe to the node's topics but not publish. Ids are scoped to their certificate, so no
  *    node can replace another node's client.

@@ -1,6 +1,6 @@
 /**
  * The stream from which the broker reads a child's packets. aedes handles all packets that it can
- * read at once, and one WebSocket message can hold two million of them (ADR 0126).
+ * read at once, and one WebSocket message can hold two million of them (ADR 0020).
  *
  *  - broker/paced-input: Each connection gets a few packets in a turn of the event loop. The socket
  *    is paused while more are waiting.

@@ -1,6 +1,6 @@
 /**
  * Decides when a connection has too much unsent data. A desired state is sent in one burst and
- * applied as a whole, so a fixed limit below its size would close every session (ADR 0128).
+ * applied as a whole, so a fixed limit below its size would close every session (ADR 0021).
  *
  *  - broker/deliver-one-burst: A connection is never closed for the size of a single burst.
  */

@@ -84,7 +84,7 @@ function openWebSocket(
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes + 1024,
   });
-  // A learner only redirects, so one that accepts or rejects a member has been stolen (ADR 0144).
+  // A learner only redirects, so one that accepts or rejects a member has been stolen (ADR 0014).
   const mayBeLearner = () => {
     const certificate = peerCertificateOf(socket);
     return certificate === null || certifiedRoleOf(certificate) === 'learner';

@@ -1,6 +1,6 @@
 /**
  * Keeps volumes as folders in the data directory of a node: `volumes/OWNER/VOLUME`, with the id
- * in `VOLUME.id` beside it (ADR 0057). The owner's folder protects them, because only the
+ * in `VOLUME.id` beside it (ADR 0030). The owner's folder protects them, because only the
  * instance that uses them can traverse it.
  *
  *  - volumes/seed-once: No instance starts with a part of a seed. A volume that has been seeded, or

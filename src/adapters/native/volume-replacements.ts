@@ -1,5 +1,5 @@
 /**
- * Replaces the data of several folders with prepared drafts (ADR 0090). Renaming the folder of the
+ * Replaces the data of several folders with prepared drafts (ADR 0031). Renaming the folder of the
  * drafts to `volumes/.committed/APPLICATION` commits the replacement, and every later step can be
  * repeated.
  *

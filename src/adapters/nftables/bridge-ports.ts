@@ -148,7 +148,7 @@ function excludesContainers(match: unknown): boolean {
  */
 async function addDockerException(program: string, listing: string): Promise<boolean> {
   // While Docker's rules are missing, a rule in this chain would keep the operator's rules from
-  // being restored with them (ADR 0055).
+  // being restored with them (ADR 0041).
   const isUsed = ['-A FORWARD -j DOCKER-USER\n', ' -j DOCKER\n'].every((rule) =>
     listing.includes(rule),
   );

@@ -1,4 +1,4 @@
-/** Keeps a copy of Docker's iptables rules, and restores them after a reload (ADR 0055). */
+/** Keeps a copy of Docker's iptables rules, and restores them after a reload (ADR 0041). */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../io/replace-file.ts';

@@ -1,6 +1,6 @@
 /**
  * Picks Docker's rules from an earlier output of `iptables-save`, and writes the input for
- * `iptables-restore --noflush` that brings them back (ADR 0055).
+ * `iptables-restore --noflush` that brings them back (ADR 0041).
  *
  *  - docker/no-stale-rules: The rules of a network or a published port are restored only while the
  *    engine has it. A stale rule would lead to whichever container gets the address next.

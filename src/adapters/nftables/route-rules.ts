@@ -1,5 +1,5 @@
 /**
- * The rules that lead the address of a used service straight to instances on this node (ADR 0117).
+ * The rules that lead the address of a used service straight to instances on this node (ADR 0040).
  * A process is reached at 127.0.0.1, and a container at its own address from its gateway, so both
  * see the same source as through the proxy.
  *

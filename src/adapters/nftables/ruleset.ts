@@ -25,7 +25,7 @@
  *   guard_clients     drops the packets of a container that has taken the address of a client
  *
  * Packets between containers pass through these chains only if the module br_netfilter is loaded,
- * so a container with closed ports also has rules in its own network namespace (ADR 0055).
+ * so a container with closed ports also has rules in its own network namespace (ADR 0041).
  */
 import type {
   Client,

@@ -136,7 +136,7 @@ export class ContainerPreparer {
 
   /**
    * A mount needs a few blocks. On a full disk, whatever has filled the disk also takes the blocks
-   * of the previous mount, so a container that has run before draws on the reserve (ADR 0050).
+   * of the previous mount, so a container that has run before draws on the reserve (ADR 0039).
    */
   async #mountRoot(folders: ContainerFolders, layers: readonly string[]): Promise<void> {
     const { reserve } = this.#components;

@@ -1,6 +1,6 @@
 /**
  * Checks a container that the OCI runtime has set up, before its program runs. This is the second
- * line of defence, behind `withMountHook` and `prepareUpper` (ADR 0147).
+ * line of defence, behind `withMountHook` and `prepareUpper` (ADR 0038).
  *
  *  - oci/check-before-run: A program runs only with each mount where the bundle has it, the
  *    kernel's settings read-only, and no file as a standard stream.

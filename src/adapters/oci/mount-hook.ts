@@ -1,7 +1,7 @@
 /**
  * Keeps the OCI runtime away from paths that another container can change during a start. The
  * runtime mounts everything in a folder of the new /dev, which no container can reach, and a
- * `createContainer` hook then moves each mount to its destination (ADR 0147).
+ * `createContainer` hook then moves each mount to its destination (ADR 0038).
  *
  *  - oci/mount-by-descriptor: A mount is attached to a descriptor that was opened name by name,
  *    without following a link.

@@ -1,5 +1,5 @@
 /**
- * Runs containers without an engine, with crun or runc (ADR 0106). To the supervisor, a container
+ * Runs containers without an engine, with crun or runc (ADR 0037). To the supervisor, a container
  * is an instance whose leader is its monitor (monitor.ts). A node without containers loads only
  * this file and its imports.
  */

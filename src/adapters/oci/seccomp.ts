@@ -107,7 +107,7 @@ const SOCKET_FAMILIES = {
 const PERSONALITIES = [0, 8, 0x2_0000, 0x2_0008, 0xffff_ffff];
 /**
  * F_SETLEASE and F_SETDELEG of fcntl(2). They let an owner block any process that opens the
- * file, and a container's root owns the artifacts that Tendril and other teams read (ADR 0142).
+ * file, and a container's root owns the artifacts that Tendril and other teams read (ADR 0038).
  */
 const [SET_LEASE, SET_DELEGATION] = [1024, 1040];
 /** A 64-bit machine also runs 32-bit programs. Other machines get their own architecture only. */

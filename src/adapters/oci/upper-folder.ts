@@ -1,7 +1,7 @@
 /**
  * Gives each run of a container a new top folder for its changes. A run can pass a descriptor of
  * its root to another container, which keeps the old overlay alive, and could replace /dev or /proc
- * through it during the next start (ADR 0147).
+ * through it during the next start (ADR 0038).
  *
  *  - oci/private-top-folder: No earlier mount can change the entries of a starting container's `/`.
  */

@@ -1,4 +1,4 @@
-/** Finds the conditions of the machine that the kernel reports (ADR 0082). It writes nothing. */
+/** Finds the conditions of the machine that the kernel reports (ADR 0039). It writes nothing. */
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 import { isClockSet } from '../../core/base/clock-history.ts';

@@ -1,5 +1,5 @@
 /**
- * Opens and relays streams between replicas that cannot reach each other (ADR 0076). To reach `d`
+ * Opens and relays streams between replicas that cannot reach each other (ADR 0011). To reach `d`
  * through `b` and `c`, a replica requests an upgrade at `/peer/c,d` of `b`, which requests
  * `/peer/d` of `c`, which connects to the TLS port of `d`. Each hop is opened in the same direction
  * as the link between its two replicas, so a replica behind a NAT is asked to dial back.

@@ -1,6 +1,6 @@
 /**
  * Disk space that an orchestrator sets aside, so that it can start and accept deletions on a full
- * disk (ADR 0050). The built-in backend has another reserve, for restarting containers. A reserve
+ * disk (ADR 0039). The built-in backend has another reserve, for restarting containers. A reserve
  * is a folder of small files, so it also holds inodes.
  *
  *  - disk/release-minimum: Space is released just before a write, and only as much as the write

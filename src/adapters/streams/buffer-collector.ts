@@ -1,5 +1,5 @@
 /**
- * Frees the buffers of forwarded data early (ADR 0118). Each read allocates a buffer outside of
+ * Frees the buffers of forwarded data early (ADR 0040). Each read allocates a buffer outside of
  * V8's heap, and forwarding creates too few objects to trigger a minor collection. V8 would instead
  * run a full one every few MB, which took half of a worker's CPU time during a transfer.
  */

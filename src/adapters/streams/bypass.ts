@@ -1,6 +1,6 @@
 /**
  * Moves a fast stream out of its tunnel, to a plain TCP connection between the same two ends
- * (ADR 0118), like a data connection of TURN (RFC 6062). The parent offers a token through the
+ * (ADR 0040), like a data connection of TURN (RFC 6062). The parent offers a token through the
  * tunnel, and the child presents it at the parent's TLS port.
  *
  *  - connections/bypass-only-ciphertext: Only a stream that two nodes encrypt end to end leaves its

@@ -1,5 +1,5 @@
 /**
- * UDP datagrams as a stream (ADR 0031). Each datagram is prefixed with its length in two bytes. One
+ * UDP datagrams as a stream (ADR 0040). Each datagram is prefixed with its length in two bytes. One
  * stream carries the datagrams between one client and the program.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';

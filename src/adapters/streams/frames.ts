@@ -1,5 +1,5 @@
 /**
- * The wire format of a tunnel (ADR 0118), modelled on HashiCorp's yamux. A frame starts with its
+ * The wire format of a tunnel (ADR 0040), modelled on HashiCorp's yamux. A frame starts with its
  * type (1 byte), the id of its stream (4 bytes, 0 for the tunnel) and a value (4 bytes).
  */
 import { limits } from '../../core/base/limits/limits.ts';

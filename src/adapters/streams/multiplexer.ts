@@ -1,5 +1,5 @@
 /**
- * One end of a tunnel: sends and receives the frames of its streams (ADR 0118). It sizes the
+ * One end of a tunnel: sends and receives the frames of its streams (ADR 0040). It sizes the
  * receive windows from pings, and closes a connection whose link is dead.
  */
 import type { Duplex } from 'node:stream';

@@ -1,5 +1,5 @@
 /**
- * Opens and serves the streams of a tunnel, which share one connection (ADR 0118). Each stream has
+ * Opens and serves the streams of a tunnel, which share one connection (ADR 0040). Each stream has
  * its own flow control, so a slow reader delays only itself. The side that requests the tunnel
  * opens the streams.
  */

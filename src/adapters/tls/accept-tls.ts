@@ -1,6 +1,6 @@
 /**
  * The server's side of a TLS 1.3 handshake that requests a client certificate. It does the same as
- * Node's `tls.Server`, which reveals its socket too late for `screenHandshake` (ADR 0124).
+ * Node's `tls.Server`, which reveals its socket too late for `screenHandshake` (ADR 0020).
  */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';

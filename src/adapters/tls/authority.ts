@@ -3,7 +3,7 @@
  * children, so a cluster without a link to the root can still admit nodes and renew their
  * certificates.
  *
- * The clock may be wrong at signing time (ADR 0054), so every certificate is valid from 1970, and
+ * The clock may be wrong at signing time (ADR 0013), so every certificate is valid from 1970, and
  * the authority's own certificate does not expire.
  *
  * The X.509 library is loaded on first use, because an orchestrator that restarts with valid

@@ -1,4 +1,4 @@
-/** Certificate chains across the rotations of a CA (ADR 0102). */
+/** Certificate chains across the rotations of a CA (ADR 0014). */
 import { X509Certificate } from 'node:crypto';
 import type { CaHistory } from '../../core/model/messages/join.ts';
 

@@ -50,7 +50,7 @@ type ServerCheck = (host: string, certificate: PeerCertificate) => Error | undef
 /**
  * Returns the TLS options for connecting to an orchestrator. Without a certificate the client is
  * anonymous, which is the case for joining nodes and for users, who send a token instead.
- * A learner is refused unless `trust` names it, because clients obey the server (ADR 0144).
+ * A learner is refused unless `trust` names it, because clients obey the server (ADR 0014).
  */
 export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
   return optionsWith(trust, (host, server) =>

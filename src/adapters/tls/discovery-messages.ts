@@ -1,6 +1,6 @@
 /**
  * The query with which a member searches its LAN for the replicas of its orchestrator, and their
- * response (ADR 0083).
+ * response (ADR 0008).
  *
  *  - discovery/signed-addresses: A response counts only if a voter of the member's authority has
  *    signed its address for this query. Another host can neither name itself nor replay a response.

@@ -292,7 +292,7 @@ describe('joining', () => {
   });
 });
 
-it('a joining replica accepts only a confirmed broker from a learner (ADR 0144)', async () => {
+it('a joining replica accepts only a confirmed broker from a learner (ADR 0014)', async () => {
   const nowMs = Date.now();
   const authority = new Authority(await makeAuthority(nowMs));
   const keyPem = await makeKey();

@@ -108,7 +108,7 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
 
 /**
  * Joins as a replica of the orchestrator. Throws the same errors as `joinParent`, and
- * `invalid_request` instead of sending a voter's token to a learner (ADR 0144).
+ * `invalid_request` instead of sending a voter's token to a learner (ADR 0014).
  */
 export async function joinGroup({
   at,

@@ -1,6 +1,6 @@
 /**
  * A key file has the current key first, followed by the keys that rotations have replaced. OpenSSL
- * reads only the first. The others still open what was sealed to them (ADR 0102).
+ * reads only the first. The others still open what was sealed to them (ADR 0014).
  */
 import { createPublicKey, type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
 import type { PresentedKey } from '../../core/model/messages/membership.ts';

@@ -1,5 +1,5 @@
 /**
- * TLS between two nodes, directly or in a stream that orchestrators relay (ADR 0031). The nodes'
+ * TLS between two nodes, directly or in a stream that orchestrators relay (ADR 0040). The nodes'
  * certificates may come from different authorities, so each side compares the other's key with the
  * fingerprint that it received from its own orchestrator.
  */

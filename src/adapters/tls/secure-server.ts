@@ -17,7 +17,7 @@
  *    simultaneous handshakes do not delay members and users.
  *  - tls/no-pipelining: Pipelined requests are served in turn, and too many end the connection.
  *  - tls/ignore-validity-dates: A certificate of this authority identifies its owner regardless of
- *    its validity dates, because either clock may be wrong (ADR 0054). The log decides whether the
+ *    its validity dates, because either clock may be wrong (ADR 0013). The log decides whether the
  *    owner is still a member.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Terminates users' TLS connections on the instance's node (ADR 0031). The orchestrators forward
+ * Terminates users' TLS connections on the instance's node (ADR 0042). The orchestrators forward
  * them without decrypting them.
  */
 import { Duplex } from 'node:stream';

@@ -37,7 +37,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
       createValueKey(deriveKey(secretOf(pem), 'tendril encrypted values 1')),
     );
     this.#decrypter = new ValueDecrypter(this.#valueKeys);
-    // The other keys outlast rotations (ADR 0102).
+    // The other keys outlast rotations (ADR 0014).
     const first = secretOf(ring.at(-1) ?? caKeyPem);
     const derive = (purpose: string) => deriveKey(first, purpose);
     this.#digestKey = derive('tendril secret digests 1');

@@ -1,5 +1,5 @@
 /**
- * Sends a query to every host of this machine's LANs, and responds to such queries (ADR 0083).
+ * Sends a query to every host of this machine's LANs, and responds to such queries (ADR 0008).
  *
  *  - discovery/on-link-only: Only a sender on one of this machine's own networks gets a response,
  *    so the port cannot reflect traffic to the Internet.

@@ -1,6 +1,6 @@
 /**
  * The environment variables through which the launcher and a version of tendril communicate. A
- * launcher stays installed for years, so the meaning of these names never changes (ADR 0035).
+ * launcher stays installed for years, so the meaning of these names never changes (ADR 0045).
  */
 export const LAUNCH = {
   /** Set by the launcher to the version that was installed together with it. */

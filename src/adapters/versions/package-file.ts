@@ -47,7 +47,7 @@ export async function readPackage(packed: Uint8Array): Promise<PackageContents> 
 /**
  * Separates Node, which is nine tenths of a package and changes less often, so that only the nodes
  * that lack it download it. Both parts are uncompressed packages, so that they can travel as
- * deltas (ADR 0105).
+ * deltas (ADR 0034).
  */
 export async function splitPackage(packed: Buffer): Promise<{ program: Buffer; nodejs?: Buffer }> {
   let hasNode = false;

@@ -1,5 +1,5 @@
 /**
- * Runs a new version as a child process, and watches it (ADR 0035).
+ * Runs a new version as a child process, and watches it (ADR 0045).
  *
  *  - upgrade/confirm-in-time: A version is kept only if it is confirmed in time. Its process has
  *    exited by the time the trial ends.

@@ -1,7 +1,7 @@
 /**
  * The versions that upgrades have installed on a node, in `versions/` of its data directory. The
  * file `current` names the last version that has passed its trial. Each version names its Node in
- * a file, and the builds of Node are beside the versions, which share them (ADR 0095).
+ * a file, and the builds of Node are beside the versions, which share them (ADR 0045).
  *
  *  - upgrade/atomic-switch: `current` changes atomically, and only after the whole version is on
  *    disk. After a power cut at any moment, a node therefore starts a version that has worked.

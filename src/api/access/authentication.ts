@@ -1,5 +1,5 @@
 /**
- * Identifies the sender of a request, and checks whether the route accepts that sender (ADR 0041).
+ * Identifies the sender of a request, and checks whether the route accepts that sender (ADR 0017).
  * Each route must name one of the following in its `config`, or the API does not start.
  *
  *   permission: 'logs.read'  a user with this permission in at least one namespace

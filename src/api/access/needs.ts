@@ -1,4 +1,4 @@
-/** Checks a permission, and builds the error message if it is missing (ADR 0041). */
+/** Checks a permission, and builds the error message if it is missing (ADR 0017). */
 
 import { isAllowed, type Principal, type Scope } from '../../core/access/principal.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';

@@ -1,4 +1,4 @@
-/** The `tendril-cli` package has no native modules, so it cannot act as a node (ADR 0101). */
+/** The `tendril-cli` package has no native modules, so it cannot act as a node (ADR 0015). */
 import { type Command, InvalidArgumentError } from 'commander';
 import { HintedError } from '../hinted-error.ts';
 import type { Shell } from '../shell.ts';

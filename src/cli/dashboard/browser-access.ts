@@ -1,5 +1,5 @@
 /**
- * Decides which requests the proxy of the dashboard accepts (ADR 0036). Every user of the machine
+ * Decides which requests the proxy of the dashboard accepts (ADR 0044). Every user of the machine
  * can connect to it, and so can every web page in the user's browser.
  *
  *  - dashboard/single-use-code: A code is accepted once.

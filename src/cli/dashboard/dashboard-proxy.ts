@@ -1,6 +1,6 @@
 /**
  * Serves the dashboard on loopback, and forwards its requests with the token of the context, as
- * `kubectl proxy` does (ADR 0036). The transport retries them at other replicas.
+ * `kubectl proxy` does (ADR 0044). The transport retries them at other replicas.
  */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';

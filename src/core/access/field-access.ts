@@ -1,5 +1,5 @@
 /**
- * Classifies each field of a spec as harmless or as access to the node (ADR 0044).
+ * Classifies each field of a spec as harmless or as access to the node (ADR 0018).
  *
  *  - host-access/every-field-classified: A field of a spec that is missing from `FIELD_ACCESS` is a
  *    compile error, so no new field reaches a node without a decision about its permission.

@@ -1,5 +1,5 @@
 /**
- * The host access that a spec requests, and whether a namespace allows it (ADR 0044).
+ * The host access that a spec requests, and whether a namespace allows it (ADR 0018).
  *
  *  - host-access/exact-path: A namespace allows a path only if it lists exactly that path. A path
  *    below it may be a symbolic link that a container has created, which only the node could

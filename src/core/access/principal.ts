@@ -1,5 +1,5 @@
 /**
- * The sender of a request, and the one function that decides what the sender may do (ADR 0041).
+ * The sender of a request, and the one function that decides what the sender may do (ADR 0017).
  *
  *  - access/allow-only: A request is allowed only if one grant allows it. There are no deny rules.
  *  - access/no-upward-grant: A grant for namespaces does not cover resources that were declared

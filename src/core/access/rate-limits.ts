@@ -1,5 +1,5 @@
 /**
- * The rate limits of namespaces, as token buckets in the memory of one replica (ADR 0043).
+ * The rate limits of namespaces, as token buckets in the memory of one replica (ADR 0017).
  *
  *  - rate-limit/bound-users-only: Only users who are bound to a namespace consume its tokens, so
  *    other users cannot use them up.

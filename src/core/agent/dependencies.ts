@@ -86,7 +86,7 @@ export class InstanceDependencies {
 
   /**
    * The wait for a required dependency that would keep a staged instance from starting. A broken
-   * one counts only if the switch would stop a predecessor that serves (ADR 0151). The switch also
+   * one counts only if the switch would stop a predecessor that serves (ADR 0025). The switch also
    * waits for a predecessor that is still migrating, until that has used up its deadline.
    */
   findBlocker(instance: InstanceOnNode, nowMs: number): DependencyWait | null {

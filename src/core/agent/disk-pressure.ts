@@ -1,6 +1,6 @@
 /**
  * Decides when a node measures the files of its instances and tasks, which of them get a warning,
- * and which one stops because the disk is nearly full (ADR 0050). A stop frees no space. It only
+ * and which one stops because the disk is nearly full (ADR 0039). A stop frees no space. It only
  * ends the growth, so only a workload that grows is stopped.
  *
  *  - disk/stop-over-limit: A workload with a limit stops only if the disk is low, it is above its

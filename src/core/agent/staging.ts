@@ -1,6 +1,6 @@
 /**
  * Stages an instance: downloads what it needs while the instance that it replaces keeps running
- * (ADR 0048).
+ * (ADR 0024).
  *
  * Maintains agent/staged-never-starts: a staging instance does not start until its parent activates
  * it.

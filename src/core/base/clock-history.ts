@@ -1,6 +1,6 @@
 /**
  * Turns wall-clock timestamps into ages, although the wall clock may be wrong and may be set at any
- * moment (ADR 0084). Comparing it with the monotonic clock reveals each step, and divides the life
+ * moment (ADR 0013). Comparing it with the monotonic clock reveals each step, and divides the life
  * of the process into periods with a constant offset between the two.
  *
  * Invariant:

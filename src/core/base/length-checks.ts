@@ -1,5 +1,5 @@
 /**
- * Length limits that abort validation (ADR 0049). After a plain `z.maxLength` has failed, zod still
+ * Length limits that abort validation (ADR 0020). After a plain `z.maxLength` has failed, zod still
  * runs all other checks on the oversized input, including those of the enclosing objects.
  */
 import * as z from 'zod/mini';

@@ -1,6 +1,6 @@
 /**
  * The full name of a resource is `NAME.NAMESPACE`, such as `db.shop`, or just `NAME` in the
- * namespace `default`. The log, the API and the uplink use full names (ADR 0041).
+ * namespace `default`. The log, the API and the uplink use full names (ADR 0017).
  *
  * Dots mean something else in ids and object keys, so those put the namespace first instead: the
  * instance `shop_db-3`, the run `shop_backup-7`, the object `shop:models/a.bin`.

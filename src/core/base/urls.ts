@@ -1,5 +1,5 @@
 /**
- * Parses the URLs that Tendril validates, shows or connects to (ADR 0049). It uses the WHATWG
+ * Parses the URLs that Tendril validates, shows or connects to (ADR 0020). It uses the WHATWG
  * parser, as Node's HTTP clients do, so the host that is checked is the host that is called.
  */
 

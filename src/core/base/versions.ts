@@ -3,7 +3,7 @@
 /** Matches a version. The pattern is strict because versions are also used as folder names. */
 export const VERSION_PATTERN = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,32})?$/;
 
-/** The public half of an operator's upgrade key: 32 bytes in base64url (ADR 0096). */
+/** The public half of an operator's upgrade key: 32 bytes in base64url (ADR 0045). */
 export const UPGRADE_KEY_PATTERN = /^ed25519:[\w-]{43}$/;
 
 /** What a package contains. */

@@ -1,6 +1,6 @@
 /**
  * Guards are what a node enforces for a program: it closes ports, and confines containers. A spec
- * needs some guards, and a node reports those that it lacks (ADR 0082).
+ * needs some guards, and a node reports those that it lacks (ADR 0039).
  *
  *  - guards/lack-is-unsuitable: A program does not start on a node that lacks a guard which it
  *    needs, unless guards/earlier-use-continues applies.

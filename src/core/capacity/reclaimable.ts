@@ -1,5 +1,5 @@
 /**
- * The capacity that preemption could free in a group of nodes (ADR 0075).
+ * The capacity that preemption could free in a group of nodes (ADR 0035).
  *
  * Invariant:
  *  - capacity/reclaimable-hides-nothing: If preemption can make an instance fit on a node, the

@@ -90,7 +90,7 @@ export interface ResourceKind<
 > {
   /** The name of the kind in manifests, such as `Config`. */
   readonly kind: string;
-  /** The protocol version that introduced the kind (ADR 0062). */
+  /** The protocol version that introduced the kind (ADR 0005). */
   readonly since: number;
   /** The names used in commands and paths, such as `config`, `configs` and their abbreviations. */
   readonly singular: string;
@@ -195,7 +195,7 @@ export interface ResourceRules<Spec = unknown> {
     name: string,
     spec: Spec | undefined,
   ): RequestRefusal | null;
-  /** For kinds that declare programs: the programs that applying may start (ADR 0044). */
+  /** For kinds that declare programs: the programs that applying may start (ADR 0018). */
   hostUsers?(state: OrchestratorState, declaration: Declaration<Spec>): readonly HostUser[];
   /** Builds the API view of a record. Needed only if the kind uses `viewsFromRules`. */
   view?(record: ResourceRecord, context: ViewContext): ResourceView;

@@ -1,4 +1,4 @@
-/** Turns the names in a manifest into full names. The API does this once (ADR 0041). */
+/** Turns the names in a manifest into full names. The API does this once (ADR 0017). */
 import type * as z from 'zod/mini';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
 import { ok, type Result, refused } from '../base/result.ts';

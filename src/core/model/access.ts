@@ -1,5 +1,5 @@
 /**
- * Users and role bindings in the form in which they are sent down to clusters (ADR 0041). A binding
+ * Users and role bindings in the form in which they are sent down to clusters (ADR 0017). A binding
  * contains the permissions of its role, so a role of the same name in a cluster cannot change it.
  */
 import * as z from 'zod/mini';
@@ -21,7 +21,7 @@ const userEntrySchema = z.strictObject({
       id: text,
       /**
        * The key that verifies the token's site tokens. Clusters never receive the hash of the
-       * token's secret (ADR 0053).
+       * token's secret (ADR 0016).
        */
       siteKey: z.optional(text),
       createdAtMs: z.number(),

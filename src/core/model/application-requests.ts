@@ -1,4 +1,4 @@
-/** The requests about applications (ADR 0072). */
+/** The requests about applications (ADR 0022). */
 import type { Labels } from './labels.ts';
 import type { ResourceRequest, ServiceRequest } from './requests.ts';
 import type { SitePatches } from './spec/site-table-schema.ts';

@@ -1,4 +1,4 @@
-/** The `autoscale` field of a service, and what nodes and sites report about it (ADR 0078). */
+/** The `autoscale` field of a service, and what nodes and sites report about it (ADR 0035). */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
 import { boundedString, maxItems } from '../base/length-checks.ts';

@@ -1,4 +1,4 @@
-/** The faults and warnings that a node reports about itself (ADR 0082). */
+/** The faults and warnings that a node reports about itself (ADR 0039). */
 import type { GuardLack, NodeCondition, Summary } from './messages/summary.ts';
 import type { RuntimeName } from './spec/service.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Finds what a spec asks for that only a container engine can do (ADR 0106). The tables are
+ * Finds what a spec asks for that only a container engine can do (ADR 0037). The tables are
  * complete, so a new field does not compile until someone has decided whether it needs an engine.
  */
 import type { NetworkSpec } from './spec/container-networks.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides whether a spec can run on a node with the built-in container backend (ADR 0108).
+ * Decides whether a spec can run on a node with the built-in container backend (ADR 0037).
  *
  *  - placer/engine-features-need-engine: A program that needs a container engine runs only on a
  *    node with one. Like any missing runtime, a missing engine never removes a running version.

@@ -1,4 +1,4 @@
-/** Schemas of names that have a namespace (ADR 0041). */
+/** Schemas of names that have a namespace (ADR 0017). */
 import * as z from 'zod/mini';
 import { NAME_HINT } from '../base/ids.ts';
 import { maxItems } from '../base/length-checks.ts';

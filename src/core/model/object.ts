@@ -1,4 +1,4 @@
-/** Objects: named, mutable values whose contents are stored as blobs (ADR 0030). */
+/** Objects: named, mutable values whose contents are stored as blobs (ADR 0034). */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
 import { boundedString } from '../base/length-checks.ts';

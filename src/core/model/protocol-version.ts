@@ -1,6 +1,6 @@
 /**
  * The protocol version: one integer that says which log entries, messages and spec fields a program
- * understands (ADR 0062). Children announce it to their parent, and replicas to their group.
+ * understands (ADR 0005). Children announce it to their parent, and replicas to their group.
  */
 import * as z from 'zod/mini';
 import type { ServiceSpec } from './spec/service.ts';

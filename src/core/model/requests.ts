@@ -118,7 +118,7 @@ export type ClientRequest =
       readonly instance: string;
       readonly cluster?: string | undefined;
       readonly node?: string | undefined;
-      /** The replacement takes over the running virtual machine by live migration (ADR 0038). */
+      /** The replacement takes over the running virtual machine by live migration (ADR 0032). */
       readonly live?: boolean | undefined;
     }
   /** Excludes a node or cluster from new placements, or includes it again. */

@@ -34,7 +34,7 @@ export interface Token {
   readonly id: TokenId;
   /**
    * The token's secret: 32 random bytes in base64url or, in a site token, a 64-byte signature (ADR
-   * 0053).
+   * 0016).
    */
   readonly secret: string;
 }
@@ -57,7 +57,7 @@ export function idPrefixOfToken(role: TokenRole): string {
   return role === 'user' ? USER_TOKEN_PREFIX : '';
 }
 
-/** Whether the token admits only a learner, and may therefore be sent to one (ADR 0144). */
+/** Whether the token admits only a learner, and may therefore be sent to one (ADR 0014). */
 export function isTokenOfLearner(text: string): boolean {
   const token = parseToken(text);
   return token.ok && token.value.id.startsWith(LEARNER_TOKEN_PREFIX);

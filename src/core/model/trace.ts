@@ -1,4 +1,4 @@
-/** The context that connects a request with its effects at each level of the tree (ADR 0077). */
+/** The context that connects a request with its effects at each level of the tree (ADR 0043). */
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 

@@ -138,7 +138,7 @@ export interface OrchestratorInit extends FeatureInit {
   readonly random: Random;
   /** The default placement policy, for services that specify none. */
   readonly policy: PlacementPolicyName;
-  /** Whether the driver answers `askPolicyModule` (ADR 0040). */
+  /** Whether the driver answers `askPolicyModule` (ADR 0035). */
   readonly hasPolicyModule?: boolean | undefined;
   /** Whether the machine's hardware clock confirmed the system clock at the start. */
   readonly hasHardwareClock?: boolean | undefined;

@@ -1,5 +1,5 @@
 /**
- * How a feature plugs into the core of an orchestrator (ADR 0061). `src/features/orchestrator.ts`
+ * How a feature plugs into the core of an orchestrator (ADR 0002). `src/features/orchestrator.ts`
  * lists the features, and `src/features/alerts/core/feature.ts` is a short example.
  */
 

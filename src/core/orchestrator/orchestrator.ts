@@ -295,7 +295,7 @@ export class Orchestrator {
   /**
    * Copies the state and the observations now, and returns a function that builds a leader from
    * them, so that the caller can do other work in between. The copy continues the sessions with the
-   * children, and shares only what never changes, such as their reports (ADR 0114).
+   * children, and shares only what never changes, such as their reports (ADR 0027).
    */
   fork(nowMs: number, changes: Partial<OrchestratorInit>): () => Orchestrator {
     const { init, observations, observingSinceMs } = this.#context;

@@ -1,5 +1,5 @@
 /**
- * Limits the work of one step (ADR 0045). Work that does not fit waits for the next step, which the
+ * Limits the work of one step (ADR 0012). Work that does not fit waits for the next step, which the
  * effect `continueWork` asks for. Any other input continues it too.
  */
 import { limits } from '../base/limits/limits.ts';

@@ -1,4 +1,4 @@
-/** What an orchestrator does while it, or one of its nodes, is upgraded (ADR 0035). */
+/** What an orchestrator does while it, or one of its nodes, is upgraded (ADR 0045). */
 import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { Orchestrator } from './orchestrator.ts';

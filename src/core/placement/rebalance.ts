@@ -1,5 +1,5 @@
 /**
- * Plans the moves of `tendril rebalance` (ADR 0040). The planner takes one instance after another
+ * Plans the moves of `tendril rebalance` (ADR 0035). The planner takes one instance after another
  * off its child, and puts it on a different child if placement prefers that one, until no instance
  * moves.
  *

@@ -1,6 +1,6 @@
 /**
  * Limits the instances that arise without a request: one for each site or node, and those that a
- * service adds when it scales itself (ADR 0131).
+ * service adds when it scales itself (ADR 0021).
  *
  * Invariant:
  *  - state/bounded-instances: A namespace with `limits.instances` instances only gets instances

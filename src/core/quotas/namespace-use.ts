@@ -1,5 +1,5 @@
 /**
- * How much of its quota a namespace uses (ADR 0043), derived from the replicated state alone. What
+ * How much of its quota a namespace uses (ADR 0021), derived from the replicated state alone. What
  * the parent has placed here counts at the parent.
  *
  * Invariants:

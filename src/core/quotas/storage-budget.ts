@@ -1,12 +1,12 @@
 /**
  * Limits the total size of what users have declared. Each resource has a limit of its own, but one
- * config is copied into every version of every service that uses it (ADR 0130).
+ * config is copied into every version of every service that uses it (ADR 0021).
  *
  * Invariant:
  *  - state/bounded-declarations: A request may not take the stored specs of a namespace beyond
  *    `limits.namespaceStoredBytes`, or the total of all namespaces beyond `limits.storedBytes`.
  *  - state/room-for-repairs: Only rollbacks, and changes that do not enlarge what they replace, may
- *    use the last quarter of these limits (ADR 0131).
+ *    use the last quarter of these limits (ADR 0021).
  */
 import { HistoryTable, keyOfSubject, storedSizeOfHistory } from '../../releases/core/history.ts';
 import { limits } from '../base/limits/limits.ts';

@@ -1,5 +1,5 @@
 /**
- * The election timeout that a busy leader needs (ADR 0088). Followers cannot tell a leader whose
+ * The election timeout that a busy leader needs (ADR 0010). Followers cannot tell a leader whose
  * event loop is blocked from one that has lost power, so the leader has to raise their timeout
  * in advance. Two things predict a stall: the requests and entries that it is about to handle,
  * and its recent stalls.

@@ -1,5 +1,5 @@
 /**
- * Standing leadership in an idle group (ADR 0045). Heartbeats take most of an idle group's CPU
+ * Standing leadership in an idle group (ADR 0010). Heartbeats take most of an idle group's CPU
  * time, so the leader sends few while no client needs it. They have the flag `quiesce`, and
  * announce the longest election timeout.
  *

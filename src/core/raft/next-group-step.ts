@@ -1,5 +1,5 @@
 /**
- * Computes the next step from the current members of the group to the desired ones (ADR 0012). Raft
+ * Computes the next step from the current members of the group to the desired ones (ADR 0011). Raft
  * changes one replica at a time (dissertation 4.1), so the caller asks again after each step. A new
  * leader does the same, and so continues where the last one stopped.
  *

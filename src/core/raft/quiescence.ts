@@ -1,5 +1,5 @@
 /**
- * Leadership on demand (ADR 0013). A leader that has had nothing to decide for a while quiesces the
+ * Leadership on demand (ADR 0011). A leader that has had nothing to decide for a while quiesces the
  * group: its last heartbeat tells the followers to stop their election timers, and no replica sends
  * messages until a replica has something to decide.
  *

@@ -17,9 +17,9 @@
  *   snapshot-receiver.ts     section 7     the follower
  *   membership-changes.ts    4.1           one replica at a time; learners (4.2.1)
  *   reads.ts                 6.4           linearizable reads without writing to the log
- *   busyness.ts              ADR 0088      a busy leader asks for a longer election timeout
- *   idleness.ts              ADR 0045      standing leadership: an idle leader sends few heartbeats
- *   quiescence.ts            ADR 0013      leadership on demand: an idle group has no leader
+ *   busyness.ts              ADR 0010      a busy leader asks for a longer election timeout
+ *   idleness.ts              ADR 0010      standing leadership: an idle leader sends few heartbeats
+ *   quiescence.ts            ADR 0011      leadership on demand: an idle group has no leader
  *
  * The driver has three duties. It carries out the effects of a step in their order before the next
  * step. It makes writes durable in the order of their numbers. It holds each `send` back until the

@@ -1,5 +1,5 @@
 /**
- * Finds paths to the replicas that this one cannot reach directly (ADR 0076). Each replica
+ * Finds paths to the replicas that this one cannot reach directly (ADR 0011). Each replica
  * announces the path of each of its connections to its neighbours, which are the replicas that it
  * is directly connected to. A neighbour can extend that path by one hop.
  *

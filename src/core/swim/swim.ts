@@ -3,7 +3,7 @@
  * `step` takes one input, and returns messages to send and verdicts.
  *
  * The protocol is that of the SWIM paper (Das, Gupta and Motivala, 2002) with the extensions of the
- * Lifeguard paper (Dadgar, Phillips and Currey, 2018). ADR 0026 names the differences.
+ * Lifeguard paper (Dadgar, Phillips and Currey, 2018). ADR 0048 names the differences.
  *
  *   member-table.ts     what is known of each member, and which news to believe
  *   probes.ts           direct and indirect pings

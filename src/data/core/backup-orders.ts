@@ -1,5 +1,5 @@
 /**
- * Keeps the backup policy apart from the versions of a program, and passes it down (ADR 0090).
+ * Keeps the backup policy apart from the versions of a program, and passes it down (ADR 0031).
  *
  *  - backups/policy-outlives-versions: Only a declaration changes the backup policy. A rollback, a
  *    pin or a held wave changes neither the policy nor the sites that get it.

@@ -1,5 +1,5 @@
 /**
- * The records of data in the replicated state (ADR 0032). A record stands for one copy of a volume,
+ * The records of data in the replicated state (ADR 0030). A record stands for one copy of a volume,
  * a host folder or an image's `VOLUME`s at one child, and outlives its service, its node and its
  * name.
  */

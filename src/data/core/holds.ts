@@ -1,6 +1,6 @@
 /**
  * A hold keeps instances away from data that the node is copying or replacing. Holds are not
- * stored, so no crash can leave an application stopped. Only a move restores its hold (ADR 0093).
+ * stored, so no crash can leave an application stopped. Only a move restores its hold (ADR 0032).
  *
  *  - volumes/hold-keeps-writers-out: No instance or task that writes to a held folder begins to
  *    start.

@@ -1,6 +1,6 @@
 /**
  * Decides whether a host folder still has its data. The node may not put an id into the folder, so
- * it remembers where the folder was when it last had files (ADR 0057).
+ * it remembers where the folder was when it last had files (ADR 0030).
  *
  *  - volumes/no-substitute-host-folder: No instance starts with a host folder whose files were last
  *    seen at another location, unless an operator has accepted the loss.

@@ -1,5 +1,5 @@
 /**
- * Tells a child which data an instance could be meant to use (ADR 0057).
+ * Tells a child which data an instance could be meant to use (ADR 0030).
  *
  *  - volumes/no-silent-replacement: No instance gets a new volume in the place of one that has been
  *    used, unless an operator has accepted the loss or deleted the volume.

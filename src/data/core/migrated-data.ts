@@ -1,5 +1,5 @@
 /**
- * The newest release that has migrated the data of each application on a node (ADR 0151).
+ * The newest release that has migrated the data of each application on a node (ADR 0025).
  * Snapshots, exports and moves include this record, so it follows the data wherever that goes.
  *
  * Invariants:

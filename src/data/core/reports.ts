@@ -1,5 +1,5 @@
 /**
- * Updates the records of a child's data from its reports (ADR 0057).
+ * Updates the records of a child's data from its reports (ADR 0030).
  *
  *  - volumes/adopt-only-on-join: Data that a child was never assigned attracts a service only if
  *    the child reports it when it joins, or in its first report after a restore.

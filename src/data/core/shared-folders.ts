@@ -1,5 +1,5 @@
 /**
- * Keeps services that share a host folder on one child (ADR 0056).
+ * Keeps services that share a host folder on one child (ADR 0030).
  *
  * Invariant:
  *  - volumes/follow-host-folders: An instance without data of its own goes to a child where its

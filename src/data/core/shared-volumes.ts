@@ -1,5 +1,5 @@
 /**
- * Keeps the services that share a volume on one child (ADR 0072).
+ * Keeps the services that share a volume on one child (ADR 0022).
  *
  * Invariant:
  *  - volumes/follow-shared-volumes: An instance runs at a child that has all of its existing shared

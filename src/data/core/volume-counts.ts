@@ -1,5 +1,5 @@
 /**
- * Limits the number of volumes that services can have an orchestrator record (ADR 0138).
+ * Limits the number of volumes that services can have an orchestrator record (ADR 0021).
  *
  * Invariant:
  *  - volumes/bounded-records: Neither a request nor a new instance takes a namespace beyond

@@ -1,6 +1,6 @@
 /**
  * Which instances have data, and where that lets them run. Writable host folders and the `VOLUME`s
- * of an image count as volumes (ADR 0056).
+ * of an image count as volumes (ADR 0030).
  *
  * Maintains state/exclusive-volumes (two instances of a service never share data) and
  * volumes/follow-own-data (an instance is placed where its data is).

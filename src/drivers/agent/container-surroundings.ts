@@ -1,6 +1,6 @@
 /**
  * A container copies its devices and, with an engine, its name servers from the machine when it
- * starts. This records the copies, and lets running containers follow the machine (ADR 0159).
+ * starts. This records the copies, and lets running containers follow the machine (ADR 0039).
  *
  *  - machine/restart-only-if-startable: A container is restarted for a device only while all of its
  *    devices are present, so an unplugged printer never stops a till.

@@ -1,6 +1,6 @@
 /**
  * Recovers from damaged documents that are only copies of what the parent or the machine knows
- * (ADR 0006). Documents that are not copies, such as keys, have a spare on the disk instead.
+ * (ADR 0007). Documents that are not copies, such as keys, have a spare on the disk instead.
  *
  *  - agent/damage-stops-nothing: While a node does not know its assignments, it neither starts nor
  *    stops an instance.

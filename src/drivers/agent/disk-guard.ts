@@ -1,6 +1,6 @@
 /**
  * Watches the free space of a node's disk, and measures the files of instances and tasks when
- * `DiskPressure` asks for it (ADR 0050).
+ * `DiskPressure` asks for it (ADR 0039).
  */
 
 import type { MachineLoop, ProbeHandle } from '../../async/machine-loop.ts';

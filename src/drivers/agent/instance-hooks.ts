@@ -1,6 +1,6 @@
 /**
  * Gives an instance or a task what it needs besides its runtime, and takes that back afterwards,
- * like the allocation hooks of Nomad (ADR 0065).
+ * like the allocation hooks of Nomad (ADR 0002).
  *
  * Invariants:
  *  - hooks/start-order: A start prepares the network, volumes, devices, secrets and features in

@@ -1,5 +1,5 @@
 /**
- * Assigns specific devices of the node to instances and tasks (ADR 0039). The cores only count
+ * Assigns specific devices of the node to instances and tasks (ADR 0035). The cores only count
  * devices.
  *
  * Invariants:

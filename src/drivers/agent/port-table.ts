@@ -1,5 +1,5 @@
 /**
- * Decides which host ports an instance gets (ADR 0132). Tendril dials these ports as root and
+ * Decides which host ports an instance gets (ADR 0041). Tendril dials these ports as root and
  * closes them in the firewall, so an instance controls any listener on its port numbers.
  *
  *  - agent/one-owner-per-port: An instance does not start with a host port that belongs to another

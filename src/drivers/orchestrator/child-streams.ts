@@ -1,6 +1,6 @@
 /**
  * Streams to children, which cannot be dialled. The parent requests a stream over the uplink, and
- * the child dials back to `/v1/streams/<id>` with its certificate (ADR 0007).
+ * the child dials back to `/v1/streams/<id>` with its certificate (ADR 0008).
  */
 import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';

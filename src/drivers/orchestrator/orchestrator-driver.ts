@@ -52,7 +52,7 @@ export interface OrchestratorDriverComponents {
   readonly onStreamRequest: (id: string) => void;
   /** Called after the core has processed a change of leadership. */
   readonly onLeadershipChanged?: (leadership: Leadership) => void;
-  /** Access to the other replicas, for leadership on demand (ADR 0013). */
+  /** Access to the other replicas, for leadership on demand (ADR 0011). */
   readonly group?: {
     wantLeadership(): void;
     /**
@@ -70,7 +70,7 @@ export interface OrchestratorDriverComponents {
   readonly policyModule?: PolicyModule | null | undefined;
   /**
    * Called in a formed cluster when the core starts or stops vouching for a member that gossip
-   * cannot reach (ADR 0026).
+   * cannot reach (ADR 0048).
    */
   readonly onVouched?: (member: string, isAlive: boolean) => void;
   readonly onChildConnected?: (child: string) => void;

@@ -1,5 +1,5 @@
 /**
- * Back-pressure for the clients of a busy orchestrator (ADR 0088). The limit is a waiting time, so
+ * Back-pressure for the clients of a busy orchestrator (ADR 0010). The limit is a waiting time, so
  * it fits any machine, and it applies to each sender, so one client cannot shut out the others.
  */
 import { limits } from '../../core/base/limits/limits.ts';

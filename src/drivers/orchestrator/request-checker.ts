@@ -67,7 +67,7 @@ export interface RequestCheckerComponents {
   readonly clock: Pick<Clock, 'elapsedMs' | 'nowMs'>;
   readonly children: () => readonly ChildView[];
   readonly hooks: readonly RequestHooks[];
-  /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */
+  /** Whether the rest of the disk reserve must be kept for deletions (ADR 0039). */
   readonly isReserveLow: () => boolean;
   /** Returns the cipher for secrets, or null while this replica does not hold the voters' key. */
   readonly cipher: () => SecretCipher | null;

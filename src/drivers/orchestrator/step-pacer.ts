@@ -1,11 +1,11 @@
 /**
- * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
+ * Lets an orchestrator do long work in many short steps (ADR 0012). Between them the process reads
  * heartbeats and requests. During a snapshot, committed entries wait, because the core would
  * complete the snapshot in one long step before it applies an entry (snapshot/state-at-index).
  * Entries also wait once a turn of the event loop has applied others for too long, so that a
- * replica with a backlog still sends and answers heartbeats (ADR 0088). After a slow
+ * replica with a backlog still sends and answers heartbeats (ADR 0010). After a slow
  * step, inputs cause no decisions or reports for a while, so that a backlog of messages leads to
- * one more slow step instead of one for each message (ADR 0153).
+ * one more slow step instead of one for each message (ADR 0012).
  *
  * Invariants:
  *  - snapshot/only-entries-wait: The core receives the inputs of the log in their order. Only

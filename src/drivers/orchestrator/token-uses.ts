@@ -1,4 +1,4 @@
-/** Where each token was last used. Kept in memory, so that a read writes nothing (ADR 0041). */
+/** Where each token was last used. Kept in memory, so that a read writes nothing (ADR 0017). */
 import { limits } from '../../core/base/limits/limits.ts';
 import type { TokenUse } from '../../core/model/views/views.ts';
 import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';

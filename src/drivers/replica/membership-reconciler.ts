@@ -90,7 +90,7 @@ export class MembershipReconciler {
   }
 
   /**
-   * A promotion waits for a voter's certificate (ADR 0144), and for a version that cannot return to
+   * A promotion waits for a voter's certificate (ADR 0014), and for a version that cannot return to
    * another data format after its trial. It must not hold up other steps.
    */
   #listAttainable(membership: Membership): ReplicaRecord[] {

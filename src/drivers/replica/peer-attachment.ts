@@ -1,6 +1,6 @@
 /**
  * Encodes the report on its children that a replica attaches to its vote (leadership on demand, ADR
- * 0013).
+ * 0011).
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import { type PeerReport, peerReportSchema } from '../../core/model/messages/peer-report.ts';

@@ -2,7 +2,7 @@
  * The replicas to connect to: those in this replica's log, and those that a member in the log has
  * announced. A replica that was offline does not know the newer members, one of which may be the
  * leader, but a member that it knows does. An announcement counts only while its sender is a
- * member, because a stolen replica could otherwise outlast its own removal (ADR 0143).
+ * member, because a stolen replica could otherwise outlast its own removal (ADR 0016).
  */
 
 import { isServerAddress } from '../../core/base/urls.ts';

@@ -1,5 +1,5 @@
 /**
- * Exchanges reports on children between replicas, for leadership on demand (ADR 0013). A report is
+ * Exchanges reports on children between replicas, for leadership on demand (ADR 0011). A report is
  * attached to each vote. A replica that could not vote, or whose children have changed since, sends
  * its report to the new leader. An elected replica holds reports back until it leads, because they
  * may name children from entries that it has not delivered yet.

@@ -1,5 +1,5 @@
 /**
- * Finds the replicas that are no longer at their address in the log (ADR 0083). The log cannot be
+ * Finds the replicas that are no longer at their address in the log (ADR 0008). The log cannot be
  * corrected without a quorum, so the links use the found addresses until it is.
  */
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';

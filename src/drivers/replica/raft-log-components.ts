@@ -11,7 +11,7 @@ export interface RaftLogComponents {
   readonly random: Random;
   readonly storage: RaftStorage;
   readonly link: PeerLink;
-  /** Whether the peer has proved that it is a voter, which the log may not know yet (ADR 0144). */
+  /** Whether the peer has proved that it is a voter, which the log may not know yet (ADR 0014). */
   readonly hasVoterCertificate: (peer: ReplicaId) => boolean;
   /**
    * Converts messages to bytes and back. `decode` returns null for bytes that no replica would

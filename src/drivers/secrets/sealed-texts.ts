@@ -1,6 +1,6 @@
 /**
  * Reseals the secrets in a message to a different key, as each orchestrator on the way does
- * (docs/adr/0023-secrets.md).
+ * (docs/adr/0019-secrets-and-values.md).
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { SecretValues } from '../../core/model/spec/secrets.ts';

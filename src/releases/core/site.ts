@@ -1,5 +1,5 @@
 /**
- * The state machine of one application at one site (ADR 0066). The parent only moves the wanted
+ * The state machine of one application at one site (ADR 0025). The parent only moves the wanted
  * revision. The site stages it, switches to it, judges it, and reverts to the last good revision.
  * Every step is one log entry, so a power cut loses only the facts, which the nodes report again.
  * The orchestrator that declares an application takes the same steps, but never lags behind itself.

@@ -1,4 +1,4 @@
-/** Searches this machine's LANs for the replicas of an orchestrator (ADR 0083). */
+/** Searches this machine's LANs for the replicas of an orchestrator (ADR 0008). */
 import { DiscoveryMessages, type FoundReplica } from '../../adapters/tls/discovery-messages.ts';
 import { queryLans } from '../../adapters/udp/lan-queries.ts';
 import { limits } from '../../core/base/limits/limits.ts';

@@ -1,4 +1,4 @@
-/** Tells members that search their LAN where this replica is (ADR 0083). */
+/** Tells members that search their LAN where this replica is (ADR 0008). */
 import { isIPv4, isIPv6 } from 'node:net';
 import type { ChildIdentity } from '../../adapters/tls/dial.ts';
 import { DiscoveryMessages } from '../../adapters/tls/discovery-messages.ts';

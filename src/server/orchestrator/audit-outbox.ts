@@ -1,6 +1,6 @@
 /**
  * Keeps the audit records of actions that must not depend on the log, such as shells, in a file
- * until the log has accepted them (ADR 0043).
+ * until the log has accepted them (ADR 0017).
  *
  *  - audit/stored-before-action: Such a record is on the disk before `record` resolves, and stays
  *    there until it is committed.

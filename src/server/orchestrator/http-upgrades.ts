@@ -134,7 +134,7 @@ export function serveUpgrades(
   });
 }
 
-/** Returns how the tunnel of a child, or with null of a replica, gets its bypasses (ADR 0118). */
+/** Returns how the tunnel of a child, or with null of a replica, gets its bypasses (ADR 0040). */
 function serveBypasses(server: SecureServer): (child: ChildPeer | null) => ExpectBypass {
   const gate = new BypassGate();
   server.onConnection((socket, beginTls) => gate.sort(socket, beginTls));

@@ -1,7 +1,7 @@
 /**
  * One replica of an orchestrator: the core, which decides; the group, whose log makes decisions
  * durable; the links with children; and the driver, which connects them. An orchestrator with one
- * replica is the ordinary case (ADR 0012).
+ * replica is the ordinary case (ADR 0011).
  */
 
 import { randomBytes } from 'node:crypto';

@@ -1,5 +1,5 @@
 /**
- * Starts a replica of an orchestrator from its subsystems (ADR 0018). Features add theirs
+ * Starts a replica of an orchestrator from its subsystems (ADR 0002). Features add theirs
  * through `src/features/replica.ts`.
  */
 

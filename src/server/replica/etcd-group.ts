@@ -1,5 +1,5 @@
 /**
- * A group of replicas with its log in an existing etcd (ADR 0011). The log names the members, and
+ * A group of replicas with its log in an existing etcd (ADR 0010). The log names the members, and
  * etcd elects the leader. The replicas have no links with each other.
  */
 import { randomUUID } from 'node:crypto';

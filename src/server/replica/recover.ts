@@ -90,7 +90,7 @@ export async function recover(
 
 /**
  * Records a restore in the log if the data directory is a copy and this is the only replica (ADR
- * 0058). Call this with the data directory locked, before the log is opened.
+ * 0033). Call this with the data directory locked, before the log is opened.
  */
 export async function recoverIfCopied(
   directory: string,

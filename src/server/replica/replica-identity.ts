@@ -2,7 +2,7 @@
  * The identity of an orchestrator's replica: one key and two certificates. One certificate is for
  * its port and the other replicas, the other for the node in its process. A voter also holds the
  * secrets of the orchestrator, sealed to its key, and signs its own certificates. A learner asks a
- * voter to sign them (ADR 0012).
+ * voter to sign them (ADR 0011).
  */
 
 import { createHash, createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
@@ -396,8 +396,8 @@ export async function issueCertificates(
     readonly lifetimeMs: number | undefined;
     /**
      * Whether the replica holds the CA key. If so, its certificate never expires, so that clients
-     * accept it whatever their clock says (ADR 0054). Expiry would not help, because the replica's
-     * key also unlocks the CA key. Such a certificate proves that the replica may lead (ADR 0144).
+     * accept it whatever their clock says (ADR 0013). Expiry would not help, because the replica's
+     * key also unlocks the CA key. Such a certificate proves that the replica may lead (ADR 0014).
      */
     readonly holdsAuthority?: boolean;
   },

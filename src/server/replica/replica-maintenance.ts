@@ -181,7 +181,7 @@ export class ReplicaMaintenance implements Subsystem {
     this.#cutOffs = cutOffs;
   }
 
-  /** A learner needs the secrets before its promotion, for a voter's certificate (ADR 0144). */
+  /** A learner needs the secrets before its promotion, for a voter's certificate (ADR 0014). */
   #needsSecrets(): boolean {
     const { core, group } = this.#components;
     return group.isVoter || core.state.replicas.get(this.#id)?.role === 'voter';

@@ -1,5 +1,5 @@
 /**
- * Chooses between a container engine and the built-in backend (ADR 0108).
+ * Chooses between a container engine and the built-in backend (ADR 0037).
  *
  *  - backend/chosen-once: A node uses the built-in backend only after it has stored that choice,
  *    or while that backend has containers. A stored choice changes only on request, and only if

@@ -2,7 +2,7 @@
  * Joins an orchestrator as a worker, a cluster or a replica. Start scripts repeat their options, so
  * a node that has already joined with the same token does not join again. A different token means
  * that it should rejoin, for example because the node was removed. A different address needs no
- * token, as long as the same authority responds there (ADR 0083).
+ * token, as long as the same authority responds there (ADR 0008).
  */
 import { addKey } from '../../adapters/tls/key-ring.ts';
 import { serverNames } from '../../adapters/tls/server-names.ts';

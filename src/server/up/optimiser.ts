@@ -1,4 +1,4 @@
-/** Reverts the V8 flags that `bin/tendril` sets to save memory on a worker (ADR 0009). */
+/** Reverts the V8 flags that `bin/tendril` sets to save memory on a worker (ADR 0003). */
 import { setFlagsFromString } from 'node:v8';
 
 /**

@@ -274,7 +274,7 @@ function mayNeedSuffix(error: unknown): boolean {
   return error instanceof CodedError && ['name_taken', 'token_used_up'].includes(error.code);
 }
 
-/** The suffix comes from the stored key, so that a retry joins under the same name (ADR 0103). */
+/** The suffix comes from the stored key, so that a retry joins under the same name (ADR 0015). */
 function addSuffix(name: string, keyPem: string): string {
   return `${trimHyphens(name.slice(0, 56))}-${replicaIdOf(keyPem).slice(0, 6)}`;
 }

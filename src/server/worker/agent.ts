@@ -87,7 +87,7 @@ export interface RunningAgent {
 
 /**
  * The directory that holds a machine's instances, and the uid that tags them. A node in a formed
- * cluster never changes either, so its instances keep running when its role changes (ADR 0025).
+ * cluster never changes either, so its instances keep running when its role changes (ADR 0048).
  */
 export interface InstanceHome {
   readonly directory: string;

@@ -1,4 +1,4 @@
-/** Creates the container runtime of either backend (ADR 0108). */
+/** Creates the container runtime of either backend (ADR 0037). */
 import { join } from 'node:path';
 import {
   ContainerRuntime,

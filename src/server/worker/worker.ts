@@ -1,4 +1,4 @@
-/** Starts a worker from its subsystems (ADR 0018). It must stay small (ADR 0009). */
+/** Starts a worker from its subsystems (ADR 0002). It must stay small (ADR 0003). */
 
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { CodedError } from '../../core/model/errors.ts';

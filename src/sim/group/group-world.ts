@@ -33,7 +33,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   readonly checkers: GroupCheckers;
   readonly replicas: GroupReplicaMachine[] = [];
   readonly nodes: GroupNode[] = [];
-  /** The ids of the replicas that have a voter's certificate (ADR 0144). */
+  /** The ids of the replicas that have a voter's certificate (ADR 0014). */
   readonly voterCertificates = new Set<string>();
   readonly parent: GroupParent | null;
   #created = 0;

@@ -125,7 +125,7 @@ export async function makeDiskReadOnly(round: Round): Promise<void> {
   host.init.startFailureRate = 0;
 }
 
-/** `tendril` can still write, because it has a reserve (ADR 0050). */
+/** `tendril` can still write, because it has a reserve (ADR 0039). */
 export async function fillDisk(round: Round): Promise<void> {
   const { host } = pickFaultyBox(round, 'has a full disk');
   host.isDiskFull = true;

@@ -1,5 +1,5 @@
 /**
- * One simulated run of the shop journey (ADR 0060). It has several rounds, in each of which a few
+ * One simulated run of the shop journey (ADR 0004). It has several rounds, in each of which a few
  * operator actions and faults overlap. shops/no-lost-sale (sales.ts), shops/no-needless-downtime
  * (uptime.ts) and shops/accurate-fleet-view (fleet-view.ts) hold all the time. After each round,
  * shops/accurate-root-view (root-view.ts), shops/own-secrets-only (shop-settings.ts) and

@@ -259,7 +259,7 @@ export const OPERATIONS = {
 
 export type OperationName = keyof typeof OPERATIONS;
 
-/** Applies a release that never becomes ready, and its fix as soon as a site runs it (ADR 0066). */
+/** Applies a release that never becomes ready, and its fix as soon as a site runs it (ADR 0025). */
 async function overtakeHangingRelease(journey: Journey, service: ShopService): Promise<void> {
   const { application, monitor, timeline } = journey;
   const working = application.wanted[service];

@@ -141,7 +141,7 @@ export class Thief {
   }
 
   /**
-   * Includes the join token that an approval makes of the box's own secret (ADR 0099). Each token
+   * Includes the join token that an approval makes of the box's own secret (ADR 0015). Each token
    * is rewritten to name the server's CA, so that only its secret can get it refused.
    */
   async #listTokens(port: number): Promise<string[]> {

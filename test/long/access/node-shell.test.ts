@@ -1,4 +1,4 @@
-/** `tendril node shell`, through a root and a site (ADR 0100). */
+/** `tendril node shell`, through a root and a site (ADR 0043). */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Machines that were off until their certificates expired (ADR 0054), with libfaketime. */
+/** Machines that were off until their certificates expired (ADR 0013), with libfaketime. */
 import { existsSync, readdirSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

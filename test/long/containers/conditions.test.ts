@@ -1,4 +1,4 @@
-/** A node that stays connected while its disk or its Docker fails (ADR 0082). */
+/** A node that stays connected while its disk or its Docker fails (ADR 0039). */
 import { execFile } from 'node:child_process';
 import { mkdir, rmdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Debug sessions in containers, and sessions that have to end after a long silence (ADR 0033). */
+/** Debug sessions in containers, and sessions that have to end after a long silence (ADR 0043). */
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The machine changes around a real Docker and its running containers (ADR 0055, 0082). */
+/** The machine changes around a real Docker and its running containers (ADR 0041, 0039). */
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

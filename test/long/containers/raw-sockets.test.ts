@@ -1,4 +1,4 @@
-/** A container of a Compose project forges packets, with a real Docker and firewall (ADR 0055). */
+/** A container of a Compose project forges packets, with a real Docker and firewall (ADR 0041). */
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { existsSync, writeFileSync } from 'node:fs';

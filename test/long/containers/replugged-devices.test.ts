@@ -1,4 +1,4 @@
-/** A device returns with another number behind the same link, as a USB adapter does (ADR 0159). */
+/** A device returns with another number behind the same link, as a USB adapter does (ADR 0039). */
 import { rmSync, symlinkSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { serviceSchema } from '../../../src/core/model/spec/service.ts';

@@ -1,4 +1,4 @@
-/** The dashboard of an orchestrator with several replicas (ADR 0036). */
+/** The dashboard of an orchestrator with several replicas (ADR 0044). */
 import { expect, onTestFinished, test } from 'vitest';
 import type { ReadingsView } from '../../../src/core/model/views/readings-view.ts';
 import { openProxySession } from '../../rig/dashboard-proxy.ts';

@@ -1,4 +1,4 @@
-/** A worn-out card has damaged the documents that a node keeps as copies (ADR 0006). */
+/** A worn-out card has damaged the documents that a node keeps as copies (ADR 0007). */
 import { execFile } from 'node:child_process';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

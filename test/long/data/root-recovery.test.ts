@@ -1,4 +1,4 @@
-/** The root is lost, and is replaced from the backup at one of its members (ADR 0092). */
+/** The root is lost, and is replaced from the backup at one of its members (ADR 0033). */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';

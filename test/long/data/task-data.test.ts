@@ -1,4 +1,4 @@
-/** Tasks that use the Postgres and the volumes of a per-site Compose project (ADR 0094). */
+/** Tasks that use the Postgres and the volumes of a per-site Compose project (ADR 0046). */
 import { existsSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

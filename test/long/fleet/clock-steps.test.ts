@@ -1,4 +1,4 @@
-/** Clocks that are set under running processes (ADR 0084), with libfaketime. */
+/** Clocks that are set under running processes (ADR 0013), with libfaketime. */
 import { chmod, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Handover between two sites: browsers, containers, and users who do not arrive (ADR 0074). */
+/** Handover between two sites: browsers, containers, and users who do not arrive (ADR 0047). */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runProgram } from '../../rig/child-program.ts';
 import { type DockerRig, startDockerRig } from '../../rig/docker.ts';

@@ -1,4 +1,4 @@
-/** The scenarios of `bench scale` in small trees, and bad input for large ones (ADR 0046). */
+/** The scenarios of `bench scale` in small trees, and bad input for large ones (ADR 0006). */
 import { expect, test } from 'vitest';
 import { runTree } from '../../../bench/scale/run-tree.ts';
 import { SCENARIOS } from '../../../bench/scale/scenarios.ts';

@@ -1,5 +1,5 @@
 /**
- * A containerised service that follows its users (ADR 0024). Each node has a Docker engine of its
+ * A containerised service that follows its users (ADR 0047). Each node has a Docker engine of its
  * own. One leads users to its containers through docker-proxy, the other by NAT.
  */
 import { rm, writeFile } from 'node:fs/promises';

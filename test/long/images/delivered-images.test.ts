@@ -1,4 +1,4 @@
-/** How Docker and Podman get the images that the orchestrator has delivered (ADR 0108). */
+/** How Docker and Podman get the images that the orchestrator has delivered (ADR 0037). */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Artifacts and upgrades travel as deltas between real processes (ADR 0105). */
+/** Artifacts and upgrades travel as deltas between real processes (ADR 0034). */
 import { randomBytes } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Unpacked layers compared with Docker's, at their limits, and after a power cut (ADR 0108). */
+/** Unpacked layers compared with Docker's, at their limits, and after a power cut (ADR 0037). */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

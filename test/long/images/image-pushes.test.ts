@@ -1,4 +1,4 @@
-/** Images without a registry: from Docker, from archives and in bundles (ADR 0104). */
+/** Images without a registry: from Docker, from archives and in bundles (ADR 0034). */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

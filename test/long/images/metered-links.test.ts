@@ -1,4 +1,4 @@
-/** A metered site below a region, with real processes (ADR 0085). */
+/** A metered site below a region, with real processes (ADR 0009). */
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

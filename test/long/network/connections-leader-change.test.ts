@@ -1,4 +1,4 @@
-/** Connections that are opened while the leader of three replicas fails (ADR 0031). */
+/** Connections that are opened while the leader of three replicas fails (ADR 0040). */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';

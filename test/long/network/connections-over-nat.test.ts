@@ -1,6 +1,6 @@
 /**
  * Connections of services between two sites behind NAT, while instances, links and leaders fail
- * (ADR 0031). The root and garching have three replicas. The client runs on garching-2. It reaches
+ * (ADR 0040). The root and garching have three replicas. The client runs on garching-2. It reaches
  * garching-1 directly, and the nodes of milan over three orchestrators.
  */
 import { chmod, mkdir, readFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** On one node, the kernel carries connections, whether tendril runs or not (ADR 0117). */
+/** On one node, the kernel carries connections, whether tendril runs or not (ADR 0040). */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';

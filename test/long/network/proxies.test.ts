@@ -1,5 +1,5 @@
 /**
- * A shop whose firewall lets nothing out except through a real HTTP proxy (ADR 0081), and what
+ * A shop whose firewall lets nothing out except through a real HTTP proxy (ADR 0008), and what
  * `tendril doctor` says about networks that interfere.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** A new router gives every machine of a site a new address (ADR 0083); real processes. */
+/** A new router gives every machine of a site a new address (ADR 0008); real processes. */
 import { execFile, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

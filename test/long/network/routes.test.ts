@@ -1,6 +1,6 @@
 /**
  * Routes with the operator's own certificates, through real processes, curl and Chromium
- * (ADR 0115). The root has no nodes. graz is a shop below it, and ulm and linz are below a region.
+ * (ADR 0042). The root has no nodes. graz is a shop below it, and ulm and linz are below a region.
  */
 import { execFile } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';

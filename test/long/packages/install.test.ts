@@ -1,4 +1,4 @@
-/** The command that `tendril token create` prints, with real curl, sh and systemd (ADR 0101). */
+/** The command that `tendril token create` prints, with real curl, sh and systemd (ADR 0015). */
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

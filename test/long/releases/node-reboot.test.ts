@@ -1,6 +1,6 @@
 /**
  * `tendril node reboot` of a site's orchestrator, which runs under systemd in a container (ADR
- * 0100). No node can reboot the host: the box has its own PID namespace, and no other is root.
+ * 0045). No node can reboot the host: the box has its own PID namespace, and no other is root.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Update locks with curl and the library, in a process and in containers (ADR 0111). */
+/** Update locks with curl and the library, in a process and in containers (ADR 0026). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** Signed upgrades that replace Node, at a one-box site with data (ADR 0095 and 0096). */
+/** Signed upgrades that replace Node, at a one-box site with data (ADR 0045). */
 import { copyFile, readFile, readlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

@@ -1,4 +1,4 @@
-/** `tendril upgrade` in waves and maintenance windows (ADR 0112). */
+/** `tendril upgrade` in waves and maintenance windows (ADR 0045). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * `tendril upgrade` with bad packages, faults, replicas and free nodes (ADR 0035). The version that
+ * `tendril upgrade` with bad packages, faults, replicas and free nodes (ADR 0045). The version that
  * runs carries out an upgrade, so the tests of its checks and faults start from this checkout.
  */
 import { execFile } from 'node:child_process';

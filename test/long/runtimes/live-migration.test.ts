@@ -1,4 +1,4 @@
-/** One Linux guest moves through a whole deployment, with the real QEMU (ADR 0038). */
+/** One Linux guest moves through a whole deployment, with the real QEMU (ADR 0032). */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InstanceView } from '../../../src/core/model/views/views.ts';

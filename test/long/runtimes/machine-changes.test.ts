@@ -1,4 +1,4 @@
-/** A running node loses a runtime or its address, in namespaces of its own (ADR 0082). */
+/** A running node loses a runtime or its address, in namespaces of its own (ADR 0039). */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';

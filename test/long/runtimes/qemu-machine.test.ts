@@ -1,4 +1,4 @@
-/** Two real QEMUs, and the moments of a live migration that a deployment cannot time (ADR 0038). */
+/** Two real QEMUs, and the moments of a live migration that a deployment cannot time (ADR 0032). */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';

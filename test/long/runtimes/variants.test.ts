@@ -1,4 +1,4 @@
-/** One service as a container on one node and as a virtual machine on another (ADR 0039). */
+/** One service as a container on one node and as a virtual machine on another (ADR 0035). */
 import { createHash } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

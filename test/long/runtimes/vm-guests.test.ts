@@ -1,4 +1,4 @@
-/** What only virtual machines have, and their bad input, with the real QEMU (ADR 0037). */
+/** What only virtual machines have, and their bad input, with the real QEMU (ADR 0036). */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Random releases of an application, with power cuts and broken uplinks (ADR 0072). */
+/** Random releases of an application, with power cuts and broken uplinks (ADR 0022). */
 import { expect } from 'vitest';
 import { must } from '../../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick, type Random } from '../../../src/core/base/prng.ts';

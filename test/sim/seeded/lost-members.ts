@@ -1,4 +1,4 @@
-/** A formed cluster loses a member, and gets a successor from the pool (ADR 0025). */
+/** A formed cluster loses a member, and gets a successor from the pool (ADR 0048). */
 import { expect } from 'vitest';
 import { must } from '../../../src/core/base/assert.ts';
 import type { Print } from '../../../src/core/raft/testing/digest.ts';

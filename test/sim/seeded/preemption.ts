@@ -1,4 +1,4 @@
-/** A tree that checks the invariants of preemption, and random services in it (ADR 0075). */
+/** A tree that checks the invariants of preemption, and random services in it (ADR 0035). */
 import { expect } from 'vitest';
 import { must } from '../../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../../../src/core/base/prng.ts';

@@ -1,4 +1,4 @@
-/** Replicas in a network of any shape find every path, also after crashes (ADR 0076). */
+/** Replicas in a network of any shape find every path, also after crashes (ADR 0011). */
 import { expect } from 'vitest';
 import { VirtualClock } from '../../../src/adapters/memory/clock.ts';
 import { PeerNetwork } from '../../../src/adapters/memory/peer-link.ts';

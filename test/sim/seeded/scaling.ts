@@ -1,4 +1,4 @@
-/** A cluster grows and shrinks with its load, while its services keep running (ADR 0025). */
+/** A cluster grows and shrinks with its load, while its services keep running (ADR 0048). */
 import { expect } from 'vitest';
 import { must } from '../../../src/core/base/assert.ts';
 import type { Print } from '../../../src/core/raft/testing/digest.ts';

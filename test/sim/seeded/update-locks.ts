@@ -1,4 +1,4 @@
-/** Random releases and crashes while a till takes one update lock after another (ADR 0111). */
+/** Random releases and crashes while a till takes one update lock after another (ADR 0026). */
 import { expect } from 'vitest';
 import { must } from '../../../src/core/base/assert.ts';
 import { integerBetween, Prng, pick } from '../../../src/core/base/prng.ts';

@@ -1,5 +1,5 @@
 /**
- * The YAML editor for manifests (ADR 0121). This folder imports only types from the rest of the
+ * The YAML editor for manifests (ADR 0044). This folder imports only types from the rest of the
  * page, so that it is bundled as one file with its own size budget.
  */
 import { acceptCompletion, autocompletion, closeBrackets } from '@codemirror/autocomplete';

@@ -16,7 +16,7 @@ export interface EngineVersion {
   readonly isPodman: boolean;
   /** The API version that both sides support, such as `1.41`. */
   readonly api: string;
-  /** The version of the engine's runc, if containers can escape from it (ADR 0147). */
+  /** The version of the engine's runc, if containers can escape from it (ADR 0038). */
   readonly unsafeRunc?: string | undefined;
 }
 

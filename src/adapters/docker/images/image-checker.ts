@@ -1,5 +1,5 @@
 /**
- * Refuses images that contain device files (ADR 0044). The engine unpacks them as root, and only
+ * Refuses images that contain device files (ADR 0018). The engine unpacks them as root, and only
  * the container's device cgroup prevents them from being opened. A process on the node is outside
  * that cgroup, and a container can pass it the file through /proc/PID/root or as a descriptor.
  *

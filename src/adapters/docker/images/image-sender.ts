@@ -1,5 +1,5 @@
 /**
- * Puts a delivered image into the engine (ADR 0108). The engine pulls it from loopback, or is sent
+ * Puts a delivered image into the engine (ADR 0037). The engine pulls it from loopback, or is sent
  * an archive if it runs in another network namespace.
  */
 import { createReadStream } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * Creates the networks of this node's containers on first use, and removes them after their last
- * user (ADR 0072). The engine's labels are the only record, so nothing is lost in a power cut.
+ * user (ADR 0022). The engine's labels are the only record, so nothing is lost in a power cut.
  *
  *  - docker/no-shadowed-routes: A bridge network is never created with a subnet that overlaps a
  *    route of the node, or that contains the address of its orchestrator or its proxy.

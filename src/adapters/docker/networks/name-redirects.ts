@@ -1,5 +1,5 @@
 /**
- * Redirects a running container's DNS queries (ADR 0159). Both the container and Docker's embedded
+ * Redirects a running container's DNS queries (ADR 0039). Both the container and Docker's embedded
  * resolver send them from the container's network namespace, where the rules end with it.
  */
 import { isHere } from '../../shared/containers/listening-ports.ts';

@@ -1,6 +1,6 @@
 /**
  * Checks whether this machine keeps a developer's container away from the node and from other
- * services' folders (ADR 0147, ADR 0158).
+ * services' folders (ADR 0038).
  */
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';

@@ -1,13 +1,13 @@
 /**
  * Runs programs such as restic and tar on the files of services. They need root's access to files,
- * and a service can replace a folder with a link while they read it (ADR 0090).
+ * and a service can replace a folder with a link while they read it (ADR 0038).
  *
  *  - volumes/tools-see-only-data: The program sees only the folders that it is given and the
  *    system's programs. It has no network, cannot open a device in those folders, and
  *    does not outlive tendril. It can execute nothing that it can write, and can reach neither
- *    tendril's open files nor its process group (ADR 0141).
+ *    tendril's open files nor its process group (ADR 0038).
  *  - volumes/folders-stay-apart: A link in a folder below `/data` cannot be followed, so a running
- *    service cannot lead the program from its own folder into another one (ADR 0158).
+ *    service cannot lead the program from its own folder into another one (ADR 0038).
  */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';

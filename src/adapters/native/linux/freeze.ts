@@ -1,5 +1,5 @@
 /**
- * Suspends the processes of instances with SIGSTOP (ADR 0090).
+ * Suspends the processes of instances with SIGSTOP (ADR 0031).
  *
  *  - backups/always-thaw: A frozen process resumes within the time limit, even if tendril is killed
  *    or hangs meanwhile.

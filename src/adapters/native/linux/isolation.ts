@@ -1,7 +1,7 @@
 /**
  * Protects the files of tendril, and of each instance, from other instances: each instance has its
  * own user id, and a mount namespace in which that user can reach the instance's folder
- * (docs/adr/0016-service-users.md).
+ * (docs/adr/0036-processes.md).
  *
  * Only root can enter the data directory. So each runtime creates one mount namespace for its
  * instances, in which the runtime's directory is also mounted at `MOUNT_POINT`, and the directory

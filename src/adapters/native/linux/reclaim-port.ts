@@ -1,5 +1,5 @@
 /**
- * Takes one of Tendril's own ports back from an instance (ADR 0140). A process needs no declaration
+ * Takes one of Tendril's own ports back from an instance (ADR 0041). A process needs no declaration
  * to bind a port, and keeps running while Tendril restarts.
  *
  *  - agent/reclaim-own-ports: No instance with a generated user ID keeps its node's orchestrator

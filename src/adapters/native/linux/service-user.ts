@@ -3,7 +3,7 @@
  * has, or the user that the spec names.
  *
  * Generated ids come from a range that no distribution, container engine or directory service uses
- * (docs/adr/0016-service-users.md). All nodes on a machine share the range, and a link in `/run`
+ * (docs/adr/0036-processes.md). All nodes on a machine share the range, and a link in `/run`
  * names the instance that has claimed an id. An instance's files are owned by its id, so the
  * instance keeps the id after a restart, and even after a reboot has emptied `/run`.
  */

@@ -1,5 +1,5 @@
 /**
- * Keeps a process instance out of a container that has taken its user id (ADR 0016). The kernel
+ * Keeps a process instance out of a container that has taken its user id (ADR 0036). The kernel
  * lets a process trace another process with the same id, and open its files below /proc, only if
  * both are in the same user namespace. So each program with a generated id gets a namespace of its
  * own, in which only that id is mapped.

@@ -1,6 +1,6 @@
 /**
  * Records whether a container or a process last had a service's volumes since the machine booted
- * (ADR 0055). A process can pass a descriptor of its volume to any other process, which could later
+ * (ADR 0041). A process can pass a descriptor of its volume to any other process, which could later
  * reach a container's Unix socket through it. Descriptors cannot be revoked or reliably found.
  *
  *  - volumes/no-process-beside-container: A container gets the volumes of a process only while no

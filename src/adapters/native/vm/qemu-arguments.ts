@@ -112,7 +112,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
       '-qmp',
       `unix:${path},server=on,wait=off`,
     ]),
-    // Without -S, QEMU would resume the guest as soon as it has arrived (ADR 0038).
+    // Without -S, QEMU would resume the guest as soon as it has arrived (ADR 0032).
     ...(machine.awaitsGuest ? ['-incoming', 'defer', '-S'] : []),
     ...['-chardev', `pipe,id=events,path=../${EVENTS_FILES}`, '-mon', 'events,mode=control'],
     ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],

@@ -1,5 +1,5 @@
 /**
- * The commands with which QEMU moves a machine and its disk (ADR 0038). The sequence is that of
+ * The commands with which QEMU moves a machine and its disk (ADR 0032). The sequence is that of
  * "Live Block Device Operations" in the manual of QEMU.
  */
 import { readFileSync } from 'node:fs';

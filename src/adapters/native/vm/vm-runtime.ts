@@ -1,5 +1,5 @@
 /**
- * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0037). This file
+ * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0036). This file
  * only looks for QEMU. The rest is loaded when a node first needs it.
  */
 import { execFile } from 'node:child_process';

@@ -1,5 +1,5 @@
 /**
- * The warm processes of a node, called runners (ADR 0037). Each is an instance of the supervisor,
+ * The warm processes of a node, called runners (ADR 0036). Each is an instance of the supervisor,
  * with its own user id and control groups, and runs one task at a time.
  *
  *  - wasm/isolated-runners: Tasks share a runner only if they have the same namespace, module, user

@@ -1,5 +1,5 @@
 /**
- * The unpacked layers of a node's images, as lower directories for overlayfs (ADR 0108). All state
+ * The unpacked layers of a node's images, as lower directories for overlayfs (ADR 0037). All state
  * is on disk, so the runtimes of services and tasks can each open the same directory.
  *
  *  - layers/complete-or-absent: A layer gets its name only after its archive has matched its hash

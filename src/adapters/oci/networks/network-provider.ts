@@ -1,4 +1,4 @@
-/** What the daemonless runtime asks of its networks (ADR 0107). */
+/** What the daemonless runtime asks of its networks (ADR 0037). */
 import type { Endpoint } from '../../../core/model/messages/messages.ts';
 import type { ContainerClient } from '../../../ports/network-rules.ts';
 import type { StageRequest, StartRequest } from '../../../ports/runtime.ts';

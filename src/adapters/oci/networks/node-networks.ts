@@ -3,7 +3,7 @@
  * the stored records in line with them, whatever other programs do.
  *
  *  - oci/no-shared-by-collision: A hash only suggests the name of a bridge and the address of a
- *    name server. Networks whose hashes collide share neither (ADR 0142).
+ *    name server. Networks whose hashes collide share neither (ADR 0037).
  */
 
 import { randomUUID } from 'node:crypto';

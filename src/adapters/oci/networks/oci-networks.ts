@@ -1,5 +1,5 @@
 /**
- * Gives each daemonless container its network namespace, addresses, names and ports (ADR 0107).
+ * Gives each daemonless container its network namespace, addresses, names and ports (ADR 0037).
  *
  *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */

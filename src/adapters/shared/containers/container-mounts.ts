@@ -122,7 +122,7 @@ export async function isVisible(path: string): Promise<boolean> {
 
 /**
  * Owns the files of reserved devices, so that a container whose user is not root can open them. No
- * process outside of containers gets this id (docs/adr/0016-service-users.md).
+ * process outside of containers gets this id (docs/adr/0036-processes.md).
  */
 export const DEVICE_GROUP = 60_578;
 

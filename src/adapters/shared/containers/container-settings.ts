@@ -30,7 +30,7 @@ export function instanceOfContainer(name: string): string {
 /**
  * Returns the capabilities to drop: those the spec drops, plus MKNOD and NET_RAW by default. With
  * MKNOD, a container could create a device file for the node's disk in a volume, for a process to
- * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0055).
+ * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0041).
  */
 export function droppedCapabilities(
   spec: ContainerSpec,

@@ -13,7 +13,7 @@
  *  - docker/subpath-stays-inside: No link in a volume can make the node create, or the engine
  *    mount, anything outside that volume.
  *  - docker/no-overlong-mounts: A subpath that was moved into a very deep folder does not keep
- *    other containers from starting (ADR 0148).
+ *    other containers from starting (ADR 0038).
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
  * Keeps the data in the `VOLUME`s of an image, which the engine would delete with the container
- * (ADR 0056). Each instance has a folder `INSTANCE` in the volume `image-volumes` of its service,
+ * (ADR 0030). Each instance has a folder `INSTANCE` in the volume `image-volumes` of its service,
  * with a subfolder for each path.
  *
  *  - docker/inherit-released-folder: A new instance takes over the folder that was released last.

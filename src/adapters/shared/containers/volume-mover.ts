@@ -1,6 +1,6 @@
 /**
  * Keeps the data at a path of a container when a spec starts or stops declaring a volume there. The
- * files move between that volume and `image-volumes`, so a rollback moves them back (ADR 0056).
+ * files move between that volume and `image-volumes`, so a rollback moves them back (ADR 0030).
  *
  *  - docker/move-before-start: No instance starts with an empty or partly moved folder at a path
  *    where its predecessor kept data in a declared volume or in a `VOLUME` of its image.

@@ -1,4 +1,4 @@
-/** umount(8) reads the whole mount table, whose size a container can choose (ADR 0148). */
+/** umount(8) reads the whole mount table, whose size a container can choose (ADR 0038). */
 import { existsSync } from 'node:fs';
 
 const PERL = '/usr/bin/perl';

@@ -1,6 +1,6 @@
 /**
  * A Node process for work whose cost a user controls, so that the work can neither block nor crash
- * the orchestrator (ADR 0040, ADR 0142). The program writes one line to descriptor 3 when it has
+ * the orchestrator (ADR 0035, ADR 0020). The program writes one line to descriptor 3 when it has
  * started, and another for each line of JSON on its standard input.
  */
 import type { ChildProcess } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
  * Reads mount tables with bounded memory. A container can move a mounted folder into a tree of any
- * depth, and the kernel then prints the whole path, even hundreds of megabytes of it (ADR 0148).
+ * depth, and the kernel then prints the whole path, even hundreds of megabytes of it (ADR 0038).
  */
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
 

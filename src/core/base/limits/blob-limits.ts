@@ -1,4 +1,4 @@
-/** Limits of the blobs and objects that a service spec can name (ADR 0030). */
+/** Limits of the blobs and objects that a service spec can name (ADR 0034). */
 export const blobLimits = {
   /** Length of an object's key. Protects the size of snapshots. */
   objectKeyLength: 253,

@@ -1,4 +1,4 @@
-/** Limits of connections between services (ADR 0031). */
+/** Limits of connections between services (ADR 0040). */
 export const connectionLimits = {
   /** Services that one service uses. Protects the ports of nodes. */
   usedServices: 32,

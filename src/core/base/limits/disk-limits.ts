@@ -1,4 +1,4 @@
-/** Limits for a disk that fills up (ADR 0050). */
+/** Limits for a disk that fills up (ADR 0039). */
 export const diskLimits = {
   /**
    * Disk space that an orchestrator reserves, in addition to the size of its log. Protects its

@@ -304,7 +304,7 @@ export const limits = {
    */
   decisionCandidates: 3,
   /**
-   * Placement decisions in one round (docs/adr/0014). Protects other requests, which wait about ten
+   * Placement decisions in one round (docs/adr/0012). Protects other requests, which wait about ten
    * milliseconds for a round (bench/commit.ts). The entry of one round stays far below
    * `logEntryBytes`.
    */

@@ -1,4 +1,4 @@
-/** Limits of the audit trail and of quotas (ADR 0043). They are part of `limits`. */
+/** Limits of the audit trail and of quotas (ADR 0021). They are part of `limits`. */
 export const quotaLimits = {
   /**
    * Total characters of all audit records. Protects the memory and the snapshots of an

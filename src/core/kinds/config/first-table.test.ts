@@ -1,4 +1,4 @@
-/** state/bounded-declarations, for the site tables that a secret creates (ADR 0136). */
+/** state/bounded-declarations, for the site tables that a secret creates (ADR 0021). */
 import { expect, test } from 'vitest';
 import { TestOrchestrator, web } from '../../orchestrator/testing/site.ts';
 import { StorageBudget } from '../../quotas/storage-budget.ts';

@@ -186,7 +186,7 @@ const reservedTables = new WeakMap<StorageBudget, Set<ServiceRecord>>();
 
 /**
  * Whether the request still has to reserve the site table that a secret for some sites gives the
- * service (ADR 0136). Only the first such secret builds the table, because rebuilding it for each
+ * service (ADR 0021). Only the first such secret builds the table, because rebuilding it for each
  * site's secret would take quadratic time.
  */
 function claimFirstTable(budget: StorageBudget, service: ServiceRecord): boolean {

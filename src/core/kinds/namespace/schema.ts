@@ -1,4 +1,4 @@
-/** A Namespace: the resources of one team (ADR 0041). */
+/** A Namespace: the resources of one team (ADR 0017). */
 
 import * as z from 'zod/mini';
 import { hostAllowanceSchema, namespaceRequirementsSchema } from '../../model/host-allowance.ts';
@@ -12,9 +12,9 @@ const namespaceSpecSchema = z.strictObject({
   rateLimit: z.optional(rateLimitSchema),
   /** The highest `priority` that the namespace's services may have. The default is 0. */
   maxPriority: z.optional(prioritySchema),
-  /** The host access that the namespace's services and tasks may have (ADR 0044). */
+  /** The host access that the namespace's services and tasks may have (ADR 0018). */
   allow: z.optional(hostAllowanceSchema),
-  /** The runtimes and nodes to which the namespace is limited (ADR 0097). */
+  /** The runtimes and nodes to which the namespace is limited (ADR 0018). */
   require: z.optional(namespaceRequirementsSchema),
 });
 export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;

@@ -1,5 +1,5 @@
 /**
- * The backup policy on its way to a node (ADR 0090). It travels beside the spec of an assignment,
+ * The backup policy on its way to a node (ADR 0031). It travels beside the spec of an assignment,
  * so it does not depend on the version that a site runs. An absent field stands for the default.
  */
 import * as z from 'zod/mini';

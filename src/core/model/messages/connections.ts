@@ -1,6 +1,6 @@
 /**
  * The messages and headers with which nodes and orchestrators relay connections between services
- * (ADR 0031).
+ * (ADR 0040).
  */
 import * as z from 'zod/mini';
 
@@ -76,7 +76,7 @@ export const METRICS_PORT = 'metrics';
 export const TARGET_CHOICES = ['any', 'round-robin', 'nearest'] as const;
 export type TargetChoice = (typeof TARGET_CHOICES)[number];
 
-/** Lets connections to a `per-site` or `per-node` service leave their site (ADR 0052). */
+/** Lets connections to a `per-site` or `per-node` service leave their site (ADR 0040). */
 export const connectionScopeSchema = z.optional(
   z.literal('anywhere', 'expected "anywhere", or omit the field'),
 );

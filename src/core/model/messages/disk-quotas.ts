@@ -1,4 +1,4 @@
-/** The `disk` quotas of namespaces, as orchestrators pass them down to nodes (ADR 0050). */
+/** The `disk` quotas of namespaces, as orchestrators pass them down to nodes (ADR 0039). */
 import * as z from 'zod/mini';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';

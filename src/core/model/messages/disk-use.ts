@@ -1,4 +1,4 @@
-/** A node's measurements of its disk, and the verdicts that it derives from them (ADR 0050). */
+/** A node's measurements of its disk, and the verdicts that it derives from them (ADR 0039). */
 
 export interface DiskCapacity {
   readonly freeBytes: number;

@@ -1,5 +1,5 @@
 /**
- * How a feature adds fields to messages (ADR 0061). `src/features/messages.ts` lists the features.
+ * How a feature adds fields to messages (ADR 0002). `src/features/messages.ts` lists the features.
  * The kernel validates their fields and passes them on, but reads none of them.
  */
 import type * as z from 'zod/mini';

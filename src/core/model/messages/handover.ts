@@ -1,4 +1,4 @@
-/** The moves that are sent to a child, and what it reports about them (ADR 0074). */
+/** The moves that are sent to a child, and what it reports about them (ADR 0047). */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';

@@ -1,4 +1,4 @@
-/** The heartbeat intervals and timeouts that both ends of an uplink rely on (ADR 0085). */
+/** The heartbeat intervals and timeouts that both ends of an uplink rely on (ADR 0009). */
 
 /** The shortest heartbeat interval. */
 export const HEARTBEAT_MS = 1_000;

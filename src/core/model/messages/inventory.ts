@@ -1,6 +1,6 @@
 /**
  * A child's list of its current assignments. A restored parent asks for it before it responds to
- * the hello, so that an operator can see what the response would change (ADR 0092).
+ * the hello, so that an operator can see what the response would change (ADR 0033).
  */
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../../base/ids.ts';

@@ -30,7 +30,7 @@ export const formerCasSchema = z
   .array(z.object({ caPem: pem, crossPem: pem }))
   .check(maxItems(limits.rotations));
 
-/** An orchestrator's current CA and its predecessors (ADR 0102). */
+/** An orchestrator's current CA and its predecessors (ADR 0014). */
 export interface CaHistory {
   readonly caPem: string;
   readonly formerCas?: z.output<typeof formerCasSchema> | undefined;

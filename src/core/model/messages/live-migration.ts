@@ -1,6 +1,6 @@
 /**
  * The messages that orchestrators and nodes exchange about the live migration of a virtual machine
- * (ADR 0038).
+ * (ADR 0032).
  */
 import * as z from 'zod/mini';
 import { boundedString } from '../../base/length-checks.ts';

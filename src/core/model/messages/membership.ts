@@ -4,7 +4,7 @@ import type { TokenRole } from '../token.ts';
 export const CHILD_KINDS = ['node', 'cluster'] as const;
 export type ChildKind = (typeof CHILD_KINDS)[number];
 
-/** The header of an uplink in which a child describes its machine (ADR 0103). */
+/** The header of an uplink in which a child describes its machine (ADR 0015). */
 export const MACHINE_HEADER = 'tendril-machine';
 
 /** The authenticated sender of the request that has created a token (access/ends-with-issuer). */

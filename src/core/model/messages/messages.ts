@@ -93,7 +93,7 @@ const reason = boundedString(limits.reasonLength).check(printable);
 export const failureSchema = z.strictObject({ reason, atMs: z.number().check(z.minimum(0)) });
 
 const stopId = z.int().check(z.minimum(0));
-/** An operator's order to stop a service (ADR 0070). `by` names the operator. */
+/** An operator's order to stop a service (ADR 0024). `by` names the operator. */
 export const serviceStopSchema = z.strictObject({ id: stopId, by: reason });
 export type ServiceStop = z.output<typeof serviceStopSchema>;
 
@@ -290,7 +290,7 @@ export const assignmentSchema = z.strictObject({
   version: z.optional(version),
   /**
    * For a cluster: with `held` it only stages the version, and with `now` it activates the version
-   * without waiting for a maintenance window (ADR 0109). For a node, `held` means that no other
+   * without waiting for a maintenance window (ADR 0026). For a node, `held` means that no other
    * instance should wait for this one, and `now` that it is staged despite a broken dependency.
    */
   activation: z.optional(z.enum(['held', 'now'])),
@@ -309,7 +309,7 @@ export const assignmentSchema = z.strictObject({
   replaces: z.optional(instanceId),
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
-  /** With `isStaging`, for a node: the instances that stop before this one starts (ADR 0075). */
+  /** With `isStaging`, for a node: the instances that stop before this one starts (ADR 0035). */
   displaces: z.optional(z.array(instanceId).check(maxItems(limits.preemptionVictims))),
   /** The program ran before a failed update, so it waits for no snapshot or failed dependency. */
   isRollback: z.optional(z.literal(true)),
@@ -320,7 +320,7 @@ export const assignmentSchema = z.strictObject({
   allowedCopies: z.optional(copyCount),
   /** For a node: a container without a check is ready only while these ports are open. */
   requiredPorts: z.optional(portKeysSchema),
-  /** For a node: it grants the program no new update lock (ADR 0111). */
+  /** For a node: it grants the program no new update lock (ADR 0026). */
   closeLock: z.optional(closeLockSchema),
   /** Set while the service is stopped: the child keeps the instance, but ends its program. */
   stop: z.optional(serviceStopSchema),

@@ -1,5 +1,5 @@
 /**
- * The declaration of a call from an orchestrator to a node (ADR 0063). `callNode` sends it, and
+ * The declaration of a call from an orchestrator to a node (ADR 0002). `callNode` sends it, and
  * `NodeServer` passes it to its handler. A cluster receives the same call at a route of its API.
  */
 import type * as z from 'zod/mini';

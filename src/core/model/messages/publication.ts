@@ -29,7 +29,7 @@ const portIdentitySchema = z.strictObject({
   port: portNumber,
   host: z.optional(hostSchema),
   proxyProtocol: z._default(z.boolean(), false),
-  /** Users reach only instances at the site that opens the port (ADR 0052). */
+  /** Users reach only instances at the site that opens the port (ADR 0040). */
   staysInSite: z.optional(z.literal(true)),
   /** Set for a route. */
   path: z.optional(routePathSchema),

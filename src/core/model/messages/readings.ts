@@ -1,5 +1,5 @@
 /**
- * The resource usage of nodes, clusters and services, in the same form for all three (ADR 0036).
+ * The resource usage of nodes, clusters and services, in the same form for all three (ADR 0044).
  */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';

@@ -35,7 +35,7 @@ export type FreePoint = z.output<typeof pointSchema>;
 
 /**
  * For each resource, the most that one node would have free if its instances with at most this
- * priority were preempted (ADR 0075).
+ * priority were preempted (ADR 0035).
  */
 const reclaimableLevelSchema = z.strictObject({
   priority: prioritySchema,
@@ -90,7 +90,7 @@ export type SummaryGroup = z.output<typeof groupSchema>;
 
 /**
  * The nodes of a cluster that are offline or cordoned. They offer no free resources, but still
- * count when the parent decides which services belong in the cluster (ADR 0048).
+ * count when the parent decides which services belong in the cluster (ADR 0006).
  */
 const unavailableNodesSchema = z.strictObject({
   groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
@@ -101,7 +101,7 @@ const unavailableNodesSchema = z.strictObject({
 });
 export type UnavailableNodes = z.output<typeof unavailableNodesSchema>;
 
-/** A fault or a warning that a node reports about itself (ADR 0082). */
+/** A fault or a warning that a node reports about itself (ADR 0039). */
 const conditionSchema = z.strictObject({
   /** Not an enum, so that a newer node can report a type that its parent does not know yet. */
   type: z.string().check(z.regex(/^[A-Za-z]{1,32}$/)),

@@ -1,5 +1,5 @@
 /**
- * The identity of volumes (ADR 0057). A node gives each volume a random id and reports it. Its
+ * The identity of volumes (ADR 0030). A node gives each volume a random id and reports it. Its
  * orchestrator records the id, and sends it back with each assignment that uses the volume.
  */
 
@@ -17,7 +17,7 @@ export const undoSnapshotSchema = z.strictObject({
   createdAtMs: z.number(),
 });
 
-/** The backups of a volume (ADR 0090). Times are by the root's clock, as its node knows it. */
+/** The backups of a volume (ADR 0031). Times are by the root's clock, as its node knows it. */
 export const backupStatusSchema = z.strictObject({
   /** When the latest backup was taken, and the latest good one that is on another machine. */
   snapshotAtMs: z.optional(z.number()),

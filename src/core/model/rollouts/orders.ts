@@ -1,4 +1,4 @@
-/** What a parent and a region exchange about the sites below that region (ADR 0109). */
+/** What a parent and a region exchange about the sites below that region (ADR 0026). */
 import * as z from 'zod/mini';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';

@@ -1,4 +1,4 @@
-/** The `rollout` field of an application or a per-site service (ADR 0109). */
+/** The `rollout` field of an application or a per-site service (ADR 0026). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { maxItems } from '../../base/length-checks.ts';

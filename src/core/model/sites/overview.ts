@@ -1,4 +1,4 @@
-/** What a site reports about itself, and what each orchestrator above it keeps (ADR 0067). */
+/** What a site reports about itself, and what each orchestrator above it keeps (ADR 0029). */
 
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../../base/ids.ts';
@@ -60,7 +60,7 @@ export const overviewSchema = z.strictObject({
       }),
     )
     .check(maxItems(siteLimits.listedTasks)),
-  /** The cluster's own alerts, which the orchestrators above merge with theirs (ADR 0071). */
+  /** The cluster's own alerts, which the orchestrators above merge with theirs (ADR 0029). */
   alerts: z.optional(
     z
       .array(z.strictObject({ type: state, name: fullNameSchema, level: count, reason }))

@@ -1,5 +1,5 @@
 /**
- * References to blobs. A blob is a sequence of bytes that is named by its hash (ADR 0030). A folder
+ * References to blobs. A blob is a sequence of bytes that is named by its hash (ADR 0034). A folder
  * is a blob, too: the list of its files.
  */
 

@@ -1,4 +1,4 @@
-/** The spec fields that connect a container to networks of its engine (ADR 0072). */
+/** The spec fields that connect a container to networks of its engine (ADR 0022). */
 
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
@@ -6,7 +6,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { isAddress, isSubnet, subnetContains, subnetsOverlap } from '../../base/subnets.ts';
 
-/** Loopback, the addresses of used services (ADR 0031), multicast, and IPv6 link-local. */
+/** Loopback, the addresses of used services (ADR 0040), multicast, and IPv6 link-local. */
 const RESERVED_SUBNETS = [
   ...['0.0.0.0/8', '127.0.0.0/8', '198.18.0.0/15', '224.0.0.0/3'],
   ...['::/8', 'fe80::/10', 'ff00::/8'],

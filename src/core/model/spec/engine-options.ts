@@ -162,7 +162,7 @@ export const engineOptionFields = {
   plainEnvironment: flag,
   /** Lets setuid programs and file capabilities work, as they do by default in Docker. */
   allowPrivilegeEscalation: flag,
-  /** Keeps NET_RAW where the node can stop forged packets from leaving the networks (ADR 0055). */
+  /** Keeps NET_RAW where the node can stop forged packets from leaving the networks (ADR 0041). */
   allowRawSockets: flag,
 };
 

@@ -1,4 +1,4 @@
-/** Which mounts of a container hold data, and which services share that data (ADR 0056). */
+/** Which mounts of a container hold data, and which services share that data (ADR 0030). */
 import { toAbsolutePath } from './paths.ts';
 
 /** A path on the node that may hold data. */

@@ -1,4 +1,4 @@
-/** How resources record the application that owns them (ADR 0072). */
+/** How resources record the application that owns them (ADR 0022). */
 import * as z from 'zod/mini';
 import { NAME_PATTERN } from '../../base/ids.ts';
 import type { Labels } from '../labels.ts';

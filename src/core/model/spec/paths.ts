@@ -1,5 +1,5 @@
 /**
- * The rules for every path that a user can put into a spec or a folder artifact (ADR 0049).
+ * The rules for every path that a user can put into a spec or a folder artifact (ADR 0020).
  *
  *  - paths/no-traversal: No path contains a control character or a `..` part.
  *  - paths/no-engine-syntax: No path that goes to a container engine contains a character that the
@@ -121,7 +121,7 @@ function findSyntax(path: string, characters: readonly string[]): string | null 
 
 /**
  * The paths in a container that an OCI runtime trusts while it still has all of root's rights. With
- * a link in the place of /dev/null, for example, runc opens a kernel setting as stdout (ADR 0147).
+ * a link in the place of /dev/null, for example, runc opens a kernel setting as stdout (ADR 0038).
  */
 export const KERNEL_FOLDERS = ['/dev', '/proc', '/sys'];
 const DEVICES = 'console core fd full null ptmx pts random stderr stdin stdout tty urandom zero';

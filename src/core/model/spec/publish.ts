@@ -127,7 +127,7 @@ function findProblem(entry: PublishEntry): [keyof PublishEntry, string] | null {
     : null;
 }
 
-/** Whether the orchestrator terminates TLS and routes each HTTP request (ADR 0115). */
+/** Whether the orchestrator terminates TLS and routes each HTTP request (ADR 0042). */
 export function isRoute({ path, tls }: PublishEntry): boolean {
   return tls !== undefined || path !== undefined;
 }

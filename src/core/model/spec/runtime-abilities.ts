@@ -1,5 +1,5 @@
 /**
- * What each runtime cannot do (ADR 0037). `apply` refuses a spec that asks for it, and names the
+ * What each runtime cannot do (ADR 0036). `apply` refuses a spec that asks for it, and names the
  * alternative. The conformance suite and docs/reference/runtimes.md follow the same table.
  */
 import type * as z from 'zod/mini';

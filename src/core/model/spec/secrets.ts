@@ -1,7 +1,7 @@
 /**
  * The sealed secrets of a service. Specs contain them in this form in the log, in the state and in
  * messages. Only the orchestrator writes this form; users write `secrets` and `imageLogin`
- * (docs/adr/0023-secrets.md).
+ * (docs/adr/0019-secrets-and-values.md).
  */
 
 import * as z from 'zod/mini';
@@ -69,7 +69,7 @@ export interface SecretCipher {
 export const ENCRYPTED_VALUE_START = 'tendril-encrypted(';
 
 /**
- * Derives the gossip keys of a formed cluster. All of its voters derive the same keys (ADR 0026).
+ * Derives the gossip keys of a formed cluster. All of its voters derive the same keys (ADR 0048).
  */
 export interface GossipKeySource {
   /** Returns the gossip key with this number, as 32 bytes in base64. */

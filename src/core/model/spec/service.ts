@@ -221,7 +221,7 @@ const updateSchema = z.strictObject({
    * migrate their data, because a rollback never changes data.
    */
   rollback: z._default(z.enum(['automatic', 'manual']), 'automatic'),
-  /** Gives the program an update lock, which can delay an update by this long (ADR 0111). */
+  /** Gives the program an update lock, which can delay an update by this long (ADR 0026). */
   maxLock: z.optional(
     durationSchema.check(
       z.refine((ms) => ms >= 1_000 && ms <= limits.maxLockMs, 'expected a duration from 1s to 24h'),
@@ -355,25 +355,25 @@ const common = {
   /** Objects that the program reads and writes while it runs. */
   objects: z._default(z.array(objectUseSchema).check(maxItems(limits.objectUses)), []),
   volumes: z._default(volumesSchema, []),
-  /** Snapshots of the volumes (ADR 0090). */
+  /** Snapshots of the volumes (ADR 0031). */
   backup: z.optional(backupSchema),
-  /** Services that the program connects to (ADR 0031). */
+  /** Services that the program connects to (ADR 0040). */
   uses: z._default(usesSchema, []),
   /** Other namespaces whose services may use this one. */
   sharedWith: z.optional(sharedWithSchema),
   ports: z._default(portsSchema, []),
-  /** Ports that orchestrators open for the service's users (ADR 0031). */
+  /** Ports that orchestrators open for the service's users (ADR 0040). */
   publish: z._default(publishSchema, []),
   resources: z.prefault(resourcesSchema, {}),
   placement: z.prefault(placementSchema, {}),
   /**
-   * If an instance fits nowhere, it preempts instances with a lower priority (ADR 0075). The
+   * If an instance fits nowhere, it preempts instances with a lower priority (ADR 0035). The
    * default is 0, and the namespace's `maxPriority` is the maximum.
    */
   priority: z.optional(prioritySchema),
   disconnect: z.prefault(disconnectSchema, {}),
   update: z.prefault(updateSchema, {}),
-  /** The waves of sites through which a new version passes (ADR 0109). */
+  /** The waves of sites through which a new version passes (ADR 0026). */
   rollout: z.optional(rolloutPolicySchema),
   ...lifecycleFields,
   health: z.prefault(healthSchema, {}),

@@ -1,5 +1,5 @@
 /**
- * Who may use a service, an artifact or an object (ADR 0041).
+ * Who may use a service, an artifact or an object (ADR 0017).
  *
  *  - namespaces/owner-shares: Another namespace can use it only while its owner lists that
  *    namespace in `sharedWith`.
@@ -14,7 +14,7 @@ export function mayUse(user: string, owner: string, shared: Shared | undefined):
 }
 
 /**
- * In `sharedWith`, stands for all clusters below the owner (ADR 0053). No namespace has this name.
+ * In `sharedWith`, stands for all clusters below the owner (ADR 0016). No namespace has this name.
  */
 export const SITES = 'sites';
 

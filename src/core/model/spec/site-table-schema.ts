@@ -1,5 +1,5 @@
 /**
- * The stored form of the values, labels and secrets that one spec needs at each site (ADR 0068).
+ * The stored form of the values, labels and secrets that one spec needs at each site (ADR 0019).
  * Only the orchestrator writes this form.
  */
 import * as z from 'zod/mini';
@@ -52,7 +52,7 @@ export function comparableTable(table: SiteTable | undefined): unknown {
 /** The column of a per-site project. An empty cell means that the site awaits its conversion. */
 export const PATCH_INPUT = 'patch';
 
-/** How a site's conversion of a project differs from the service's own spec (ADR 0072). */
+/** How a site's conversion of a project differs from the service's own spec (ADR 0023). */
 export interface SitePatch {
   /** Why the site cannot run the project, such as `cannot run compose.yaml:4: …`. */
   readonly problem?: string;

@@ -23,7 +23,7 @@ import { checkVariants, variantNameSchema } from './variant-schema.ts';
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
   // Configs and templates add to these two. The manifest's limits would make a snapshot or a whole
-  // message unreadable because of one service (ADR 0127).
+  // message unreadable because of one service (ADR 0021).
   env: z._default(z.record(processSpec.shape.env.def.innerType.def.keyType, z.string()), {}),
   files: z._default(z.array(z.extend(fileSchema, { text: z.string() })), []),
   namespace: z.optional(namespaceNameSchema),

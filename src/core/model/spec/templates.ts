@@ -2,7 +2,7 @@
  * Templates for values that depend on where an instance runs, in the environment and the files of a
  * service. `$${` stands for a literal `${`. Each template is expanded where its value is known:
  *
- *  - `${site.values.KEY}` and `${site.labels.KEY}` by the site's parent (ADR 0068);
+ *  - `${site.values.KEY}` and `${site.labels.KEY}` by the site's parent (ADR 0019);
  *  - `${site.name}`, `${cluster.name}` and `${cluster.labels.KEY}` by the node's orchestrator;
  *  - `${node.name}` and `${node.labels.KEY}` by the node.
  */

@@ -1,5 +1,5 @@
 /**
- * The schema of `variants` (ADR 0039). A variant has the fields of its runtime, which this schema
+ * The schema of `variants` (ADR 0035). A variant has the fields of its runtime, which this schema
  * does not repeat: together with the shared fields, it has to pass the schema of a plain spec.
  */
 import * as z from 'zod/mini';

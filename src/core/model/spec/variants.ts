@@ -1,4 +1,4 @@
-/** Turns a spec with variants into plain specs, one for each variant (ADR 0039). */
+/** Turns a spec with variants into plain specs, one for each variant (ADR 0035). */
 import { tolerant } from '../compatibility.ts';
 import type { PlainSpec, ServiceSpec, SpecWithVariants } from './service.ts';
 import { storedPlainSpecSchema } from './stored-spec.ts';

@@ -1,4 +1,4 @@
-/** The fields of a spec that only virtual machines have, and their rules (ADR 0037). */
+/** The fields of a spec that only virtual machines have, and their rules (ADR 0036). */
 import type * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 

@@ -194,7 +194,7 @@ interface SpecWithState extends SpecWithMounts {
 
 /**
  * Whether instances keep data on their node, in a volume or a writable host folder. Such an
- * instance stays on its node, and stops before its successor starts (ADR 0056).
+ * instance stays on its node, and stops before its successor starts (ADR 0030).
  */
 export function hasState(spec: SpecWithState): boolean {
   return spec.volumes.length > 0 || writesHostFolder(spec);

@@ -20,7 +20,7 @@ export function parseReplicaRole(name: string): ReplicaRole | null {
   return REPLICA_ROLES.find((role) => role === name) ?? null;
 }
 
-/** Whether a leader is always elected, or only while there is something to decide (ADR 0013). */
+/** Whether a leader is always elected, or only while there is something to decide (ADR 0011). */
 export const LEADERSHIP_MODES = ['standing', 'on-demand'] as const;
 export type LeadershipMode = (typeof LEADERSHIP_MODES)[number];
 

@@ -21,7 +21,7 @@ import { identifierSchema } from './identifier.ts';
 import { trafficSchema } from './link-traffic.ts';
 import { groupViewSchema } from './replicas.ts';
 
-/** The phases of a service (ADR 0071). */
+/** The phases of a service (ADR 0029). */
 export const SERVICE_PHASES = [
   'REQUESTED', // no instance has been placed
   'STARTING', // instances are starting, and none has failed

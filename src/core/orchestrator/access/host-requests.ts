@@ -1,5 +1,5 @@
 /**
- * Decides who may use host access (ADR 0044).
+ * Decides who may use host access (ADR 0018).
  *
  *  - host-access/allowed-or-permitted: A request starts, changes or enters a program only if its
  *    namespace allows all host access of that program, or if the sender has the permissions for the
@@ -8,7 +8,7 @@
  *    Reducing an allowance stops no program.
  *  - host-access/source-can-reapply: As an exception, replacing or deleting an application needs
  *    its host access if a source with more rights can apply it again. The sender could otherwise
- *    change its secrets in between (ADR 0152).
+ *    change its secrets in between (ADR 0018).
  *  - host-access/meets-requirements: No request declares a program that breaks the requirements of
  *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */

@@ -1,5 +1,5 @@
 /**
- * Which tokens end with which (ADR 0041). Tokens form a forest, in which the parent of a token is
+ * Which tokens end with which (ADR 0017). Tokens form a forest, in which the parent of a token is
  * the token that issued it. A token that leaves without ending its children passes them to its own
  * issuer, so no link points to a missing token of this orchestrator.
  *

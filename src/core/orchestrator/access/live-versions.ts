@@ -1,5 +1,5 @@
 /**
- * Finds the versions that a change of a config, a secret or an artifact can reach (ADR 0149).
+ * Finds the versions that a change of a config, a secret or an artifact can reach (ADR 0018).
  *
  *  - host-access/live-versions: Contents from a sender who lacks the host access of a version never
  *    reach that version through a pin, a held wave or an automatic rollback. The ADR lists the

@@ -1,6 +1,6 @@
 /**
  * The member keys, login tokens and enrolment tokens that were revoked most recently. Sites keep a
- * copy, because a backup cannot know what was revoked after it was taken (ADR 0092). The
+ * copy, because a backup cannot know what was revoked after it was taken (ADR 0033). The
  * orchestrator itself remembers many more keys, in `endedKeys`.
  */
 

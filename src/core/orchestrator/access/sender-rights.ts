@@ -1,5 +1,5 @@
 /**
- * The checks of a sender that depend on the state (ADR 0149).
+ * The checks of a sender that depend on the state (ADR 0018).
  *
  *  - access/checked-when-applied: These checks hold for the state to which a request is applied,
  *    whatever has entered the log since the API checked the request.

@@ -1,6 +1,6 @@
 /**
  * Records in the log that a token has expired, so that a clock that is behind cannot revive it
- * (ADR 0084). This takes one entry for each expiry, and none while no token expires.
+ * (ADR 0013). This takes one entry for each expiry, and none while no token expires.
  *
  *  - access/expiry-is-final: A token that has expired under a trusted clock stays expired,
  *    whatever the clock shows later.

@@ -1,5 +1,5 @@
 /**
- * The audit trail, as a part of the replicated state (ADR 0043). Each user has a separate hash
+ * The audit trail, as a part of the replicated state (ADR 0017). Each user has a separate hash
  * chain, so the oldest records of one user can be dropped without leaving a gap in the records of
  * others.
  *

@@ -10,8 +10,8 @@
  *  - admission/idempotent-retry: A retry with the same key and token gets the same response, and
  *    does not count as another use, because the first response may have been lost.
  *  - admission/members-need-no-token: A member of the cluster's own formation joins without a
- *    token, with the key that the formation names (ADR 0025), unless the cluster or its home has
- *    removed that key (ADR 0143).
+ *    token, with the key that the formation names (ADR 0048), unless the cluster or its home has
+ *    removed that key (ADR 0016).
  *  - admission/ended-keys-stay-out: No token admits the key of a revoked or removed member, because
  *    a copy of its card would be admitted with it.
  */

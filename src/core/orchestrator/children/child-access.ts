@@ -1,5 +1,5 @@
 /**
- * Which objects and blobs a child may read (ADR 0053). Any machine can be stolen, so membership
+ * Which objects and blobs a child may read (ADR 0016). Any machine can be stolen, so membership
  * alone gives no access.
  *
  *  - child-access/read-assigned-only: A child reads only the objects and blobs that its instances

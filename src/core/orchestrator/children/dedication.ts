@@ -1,5 +1,5 @@
 /**
- * Clusters that run only the work of one namespace (ADR 0075).
+ * Clusters that run only the work of one namespace (ADR 0035).
  *
  * Invariant:
  *  - topology/dedicated-to-namespace: No instance or task of another namespace is placed in a

@@ -1,6 +1,6 @@
 /**
  * Sends each child the `disk` quotas of the namespaces that have instances or tasks there, and of
- * no others (ADR 0050). A child forgets them when it opens a new session.
+ * no others (ADR 0039). A child forgets them when it opens a new session.
  */
 
 import type { Scope } from '../../access/principal.ts';

@@ -1,7 +1,7 @@
 /**
  * An outage: most nodes miss their heartbeats at the same time. The usual cause is the link or the
  * machine of the orchestrator, so the instances still run. Replacements would overload the first
- * nodes that return (ADR 0047).
+ * nodes that return (ADR 0009).
  */
 
 import { HEARTBEAT_MS, isFrugal } from '../../model/messages/heartbeat.ts';

@@ -1,5 +1,5 @@
 /**
- * Protocol versions side by side (ADR 0062). Version 0 stands for a program that knows nothing of
+ * Protocol versions side by side (ADR 0005). Version 0 stands for a program that knows nothing of
  * version 1. test/compatibility runs two real versions.
  */
 import { expect, test } from 'vitest';

@@ -1,7 +1,7 @@
 /**
  * How the replicas of an orchestrator share its work. Either the leader does all of it (standing
  * leadership, ADR 0010), or each replica serves children of its own, and the group has a leader
- * only while there is something to decide (leadership on demand, ADR 0013).
+ * only while there is something to decide (leadership on demand, ADR 0011).
  *
  *  - orchestrator/sessions-need-serving: Only a replica that serves has sessions with children, and
  *    only one replica has the session with the parent. To serve is to accept sessions of children.

@@ -1,6 +1,6 @@
 /**
  * The summary that a cluster reports to its parent. A large cluster batches the changes of its
- * children, so that the load on the parent does not depend on their number (ADR 0046).
+ * children, so that the load on the parent does not depend on their number (ADR 0006).
  *
  * Invariants:
  *  - summary/throttle-large-clusters: Between two versions of its desired state, a large cluster

@@ -11,9 +11,9 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 export interface RequestDefinition<Request> {
-  /** The protocol version that every replica needs in order to apply the request (ADR 0062). */
+  /** The protocol version that every replica needs in order to apply the request (ADR 0005). */
   readonly since: number | ((request: Request) => number);
-  /** The permissions that the sender needs (ADR 0041). */
+  /** The permissions that the sender needs (ADR 0017). */
   needs(request: Request): readonly RequiredPermission[];
   /** For permissions that depend on the state: returns a refusal if the sender lacks one. */
   refuseSender?(
@@ -21,11 +21,11 @@ export interface RequestDefinition<Request> {
     sender: Principal,
     request: Request,
   ): RequestRefusal | null;
-  /** The programs, other than services, that the request starts (ADR 0044). */
+  /** The programs, other than services, that the request starts (ADR 0018). */
   hostUsers?(state: OrchestratorState, request: Request): readonly HostUser[];
   /** Needed only if the request contains specs: returns a copy with each spec converted. */
   withSpecs?(request: Request, convert: ConvertSpec): object;
-  /** What the audit trail records (ADR 0043). */
+  /** What the audit trail records (ADR 0017). */
   audit(request: Request): AuditedAction | readonly AuditedAction[];
   /**
    * Set for requests that programs send by the thousand. Their audit records get a separate chain,

@@ -1,6 +1,6 @@
 /**
  * Writes a command that exceeds a log entry as several entries. A site has to apply an update from
- * its parent at once, and the update can have many specs with large configs (ADR 0127).
+ * its parent at once, and the update can have many specs with large configs (ADR 0021).
  *
  *  - log/parts-apply-together: The command takes effect with its last part, and only if the log has
  *    committed all of its parts.

@@ -1,5 +1,5 @@
 /**
- * Decides to which request an event belongs (ADR 0077). A traced request opens a trace for each
+ * Decides to which request an event belongs (ADR 0043). A traced request opens a trace for each
  * subject that it changes. Later events on that subject are steps of the trace, and assignments
  * carry it to clusters. An instance counts as its service.
  */

@@ -1,5 +1,5 @@
 /**
- * Caches queries about a whole application while the orchestrator only reads (ADR 0153). Every
+ * Caches queries about a whole application while the orchestrator only reads (ADR 0012). Every
  * member asks about all others, often from within another such query, so without the cache a step
  * would take cubic time in the size of the application.
  */

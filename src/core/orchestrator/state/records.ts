@@ -191,7 +191,7 @@ export interface ServiceRecord {
   preemption?: Preemption | undefined;
 }
 
-/** One of the parent's instances that this cluster runs (ADR 0003). */
+/** One of the parent's instances that this cluster runs (ADR 0006). */
 export interface AssignmentRecord {
   readonly id: string;
   /** The version of the service that the parent has assigned. */
@@ -460,7 +460,7 @@ export interface SwitchRecord {
   readonly silent?: string | undefined;
 }
 
-/** Whether the instance is on either side of a move with data (ADR 0093). */
+/** Whether the instance is on either side of a move with data (ADR 0032). */
 export function isInVolumeMove({ awaitsData, move }: InstanceRecord): boolean {
   return (awaitsData ?? move?.isWithData) === true;
 }
@@ -518,7 +518,7 @@ export interface ChildState {
   revokedTokens?: readonly string[] | undefined;
   /** The ids of the enrolment tokens that the same revocation has disarmed. */
   disarmedTokens?: readonly string[] | undefined;
-  /** The hardware that the child runs on, and its copies (ADR 0103). */
+  /** The hardware that the child runs on, and its copies (ADR 0015). */
   machines?: MemberMachines | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;

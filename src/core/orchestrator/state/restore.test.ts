@@ -1,4 +1,4 @@
-/** An orchestrator that starts from an old copy of its log (ADR 0058). */
+/** An orchestrator that starts from an old copy of its log (ADR 0033). */
 import { expect, test } from 'vitest';
 import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
 import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';

@@ -1,6 +1,6 @@
 /**
  * Decides when the log is replaced by a snapshot of the state, and serialises the state in parts,
- * one in each step (ADR 0045).
+ * one in each step (ADR 0012).
  *
  * Invariants:
  *  - snapshot/state-at-index: A snapshot is the state at its index. Only an entry changes the

@@ -1,5 +1,5 @@
 /**
- * Tells apart two versions of a child's desired state that have the same number (ADR 0058). An
+ * Tells apart two versions of a child's desired state that have the same number (ADR 0007). An
  * orchestrator that starts from a backup issues its version numbers a second time. So each version
  * is stamped with the time of the log entry that created it, much as Raft pairs an index with a
  * term. The stamp travels as a suffix of the epoch, which children store and return unread.

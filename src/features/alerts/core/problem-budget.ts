@@ -1,7 +1,7 @@
 /**
  * Shares the replicated table of problems among the children, any of which could invent alerts and
  * sites. A child may add something only while it holds less than what is still free, so one child
- * gets at most about half, and many small ones can use nearly everything (ADR 0134). The sites of a
+ * gets at most about half, and many small ones can use nearly everything (ADR 0021). The sites of a
  * region divide its share in the same way.
  *
  *  - alerts/bounded-per-child: What one child reports leaves capacity for the alerts of the others,

@@ -1,5 +1,5 @@
 /**
- * The problems for which every orchestrator raises an alert without any manifest (ADR 0071).
+ * The problems for which every orchestrator raises an alert without any manifest (ADR 0029).
  *
  *  - alerts/one-per-outage: A problem is identified by its type and its subject, never by a place
  *  or

@@ -33,7 +33,7 @@ export interface BlobService {
   ): Promise<number>;
   /** The blob's bytes from position `from` on. Fetches the blob if it is missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** Like `read`, but as a delta against the bases that the child may read (ADR 0105). */
+  /** Like `read`, but as a delta against the bases that the child may read (ADR 0034). */
   readDelta(
     blob: BlobReference,
     from: number,

@@ -1,7 +1,7 @@
 /**
  * Counts the uploads that no artifact or object names yet. They belong to no namespace, but they
  * stay on the disk for `artifactLimits.blobKeptMs`, so without a limit one user could fill it (ADR
- * 0051).
+ * 0034).
  */
 
 import { formatBytes } from '../../../core/base/quantity.ts';

@@ -1,4 +1,4 @@
-/** The routes for artifacts: their names, and the blobs that contain them (ADR 0030). */
+/** The routes for artifacts: their names, and the blobs that contain them (ADR 0034). */
 import { gzipSync } from 'node:zlib';
 import { type ApplyOutcome, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';

@@ -1,4 +1,4 @@
-/** The blobs of a file or a folder on this machine (ADR 0030). */
+/** The blobs of a file or a folder on this machine (ADR 0034). */
 
 import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** Finds the other versions of an artifact, which are the bases for its deltas (ADR 0105). */
+/** Finds the other versions of an artifact, which are the bases for its deltas (ADR 0034). */
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { BlobReference, InstanceBlob } from '../../../core/model/spec/artifact.ts';
 

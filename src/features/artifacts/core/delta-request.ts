@@ -1,4 +1,4 @@
-/** What a child adds to a download to receive a delta instead of the plain bytes (ADR 0105). */
+/** What a child adds to a download to receive a delta instead of the plain bytes (ADR 0034). */
 export interface DeltaRequest {
   /** The hashes of similar blobs that the child has, the best first. */
   readonly bases: readonly string[];

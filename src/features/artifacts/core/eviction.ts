@@ -1,5 +1,5 @@
 /**
- * Chooses the blobs that a machine evicts to free space for another one (ADR 0030,
+ * Chooses the blobs that a machine evicts to free space for another one (ADR 0034,
  * artifacts/keep-used-blobs).
  */
 export interface StoredBlob {

@@ -1,7 +1,7 @@
 /**
  * The time to live of objects at the orchestrator that stores them (c12s 4.11). Readers stop seeing
  * an object as soon as its time is up, which a corrected clock can undo. Its deletion is final, so
- * that waits until the clock can be trusted (ADR 0084).
+ * that waits until the clock can be trusted (ADR 0013).
  *
  *  - artifacts/no-early-expiry: No setting of the clock deletes an object before its time, unless
  *    the clock then stays wrong for 12 hours.

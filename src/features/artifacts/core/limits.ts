@@ -1,4 +1,4 @@
-/** Limits of artifacts (ADR 0030). */
+/** Limits of artifacts (ADR 0034). */
 export const artifactLimits = {
   /** Artifacts of one orchestrator. Protects its memory and its snapshots. */
   artifacts: 1_000,

@@ -1,5 +1,5 @@
 /**
- * The blobs that an orchestrator needs: artifacts/keep-used-blobs in docs/adr/0030-artifacts.md.
+ * The blobs that an orchestrator needs: artifacts/keep-used-blobs (ADR 0034).
  */
 import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';

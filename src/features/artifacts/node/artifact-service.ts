@@ -1,5 +1,5 @@
 /**
- * The artifacts of an orchestrator's replica (ADR 0030). The service accepts them from clients, and
+ * The artifacts of an orchestrator's replica (ADR 0034). The service accepts them from clients, and
  * passes them on to children and other replicas.
  *
  *  - artifacts/stored-on-majority: An acknowledged artifact is on the disks of a majority of the

@@ -1,10 +1,10 @@
 /**
- * The blobs of a machine (ADR 0030): receives them from clients, fetches missing ones from other
+ * The blobs of a machine (ADR 0034): receives them from clients, fetches missing ones from other
  * machines, and passes them on while they arrive.
  *
  *  - artifacts/draft-per-sender: Each sender and each claimed size has its own draft, so wrong
  *    bytes or a wrong size cannot corrupt another transfer, and a sender cannot tell whether the
- *    blob is stored (ADR 0051).
+ *    blob is stored (ADR 0034).
  */
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
@@ -40,7 +40,7 @@ export interface BlobSource {
    * `CodedError`.
    */
   read(blob: BlobReference, from: number, delta?: DeltaRequest): Promise<AsyncIterable<Uint8Array>>;
-  /** Whether `read` accepts `delta`, and then streams a delta instead (ADR 0105). */
+  /** Whether `read` accepts `delta`, and then streams a delta instead (ADR 0034). */
   readonly hasDeltas?: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Takes blobs from children: the output files of tasks, and the contents of objects (ADR 0053).
+ * Takes blobs from children: the output files of tasks, and the contents of objects (ADR 0016).
  *
  *  - child-access/name-known-blobs-only: A child can name only a blob that it may read, or whose
  *    bytes it has sent. Otherwise it could read or expose any stored blob by naming its hash.

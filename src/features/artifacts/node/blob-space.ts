@@ -1,5 +1,5 @@
 /**
- * Frees disk space for the blobs of a machine (ADR 0030). Unpacked images of superseded releases go
+ * Frees disk space for the blobs of a machine (ADR 0034). Unpacked images of superseded releases go
  * first, because restoring them needs no download, and then unused blobs.
  *
  *  - artifacts/keep-used-blobs: A blob that the log names, an assigned instance uses, a running

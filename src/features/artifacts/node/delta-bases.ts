@@ -1,4 +1,4 @@
-/** Chooses the stored blobs against which a machine asks for a delta (ADR 0105). */
+/** Chooses the stored blobs against which a machine asks for a delta (ADR 0034). */
 import { setImmediate } from 'node:timers/promises';
 import type { BlobReference, FolderFile } from '../../../core/model/spec/artifact.ts';
 import { artifactLimits } from '../core/limits.ts';

@@ -1,6 +1,6 @@
 /**
  * The last copies of the objects that were read from upstream: from the parent at a cluster, and
- * from the orchestrator on a node (ADR 0030). Each copy is a small file that names a blob.
+ * from the orchestrator on a node (ADR 0034). Each copy is a small file that names a blob.
  *
  *  - artifacts/durable-copies: A copy survives a power cut, and is written only when the object has
  *    changed.

@@ -1,5 +1,5 @@
 /**
- * Objects for the programs of a node, as HTTP over their sockets (ADR 0030):
+ * Objects for the programs of a node, as HTTP over their sockets (ADR 0034):
  *
  *   GET /objects?pattern=PATTERN   lists them
  *   GET, PUT, DELETE /objects/KEY  reads, sets and deletes one

@@ -1,5 +1,5 @@
 /**
- * Gives instances and tasks a socket for the objects that their spec names (ADR 0030), and for the
+ * Gives instances and tasks a socket for the objects that their spec names (ADR 0034), and for the
  * routes of their owner.
  */
 

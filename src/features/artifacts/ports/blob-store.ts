@@ -1,5 +1,5 @@
 /**
- * Stores blobs, which are named by the SHA-256 hash of their bytes (ADR 0030). The conformance
+ * Stores blobs, which are named by the SHA-256 hash of their bytes (ADR 0034). The conformance
  * suite is test/conformance/blob-store.ts.
  *
  * Every adapter guarantees:

@@ -1,4 +1,4 @@
-/** The description of a snapshot, and of the files that make up a copy of it (ADR 0090). */
+/** The description of a snapshot, and of the files that make up a copy of it (ADR 0031). */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';

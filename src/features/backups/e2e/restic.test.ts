@@ -1,4 +1,4 @@
-/** What a restore unpacks, with the installed restic (ADR 0158). */
+/** What a restore unpacks, with the installed restic (ADR 0038). */
 import { execFileSync } from 'node:child_process';
 import { link, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

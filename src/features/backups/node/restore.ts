@@ -1,5 +1,5 @@
 /**
- * Restores and verifies snapshots (ADR 0090).
+ * Restores and verifies snapshots (ADR 0031).
  *
  *  - backups/unpack-before-stop: An application stops for a restore only when its new data is
  *    complete on the node's disk.

@@ -1,5 +1,5 @@
 /**
- * Takes a snapshot in two passes, like the pre-copy phase of a live migration (ADR 0090).
+ * Takes a snapshot in two passes, like the pre-copy phase of a live migration (ADR 0031).
  *
  *  - backups/one-instant: A snapshot has all folders as they were at one instant, unless a service
  *    that writes to them has opted out of being frozen.

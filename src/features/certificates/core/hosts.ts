@@ -4,7 +4,7 @@
  *  - certificates/hosts-per-namespace: A host counts against its namespace until its certificate
  *    is forgotten, so replacing hosts does not get a team more certificates.
  *  - certificates/bounded-records: Only a limited number of the hosts that are not admitted have a
- *    record, and an admitted host never loses its place to another one (ADR 0134).
+ *    record, and an admitted host never loses its place to another one (ADR 0021).
  */
 import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { isEqual } from '../../../core/base/equal.ts';

@@ -1,5 +1,5 @@
 /**
- * When a certificate is ordered, and how a failed order is retried (ADR 0116).
+ * When a certificate is ordered, and how a failed order is retried (ADR 0042).
  *
  *  - certificates/month-in-reserve: A certificate that lasts six weeks or longer is renewed while
  *    it has 35 days left, so a site can be offline for a month at any moment.

@@ -1,6 +1,6 @@
 /**
  * The conversion of a per-site project for one set of values. Both the job and its result are JSON,
- * because an orchestrator runs jobs in another process (ADR 0142).
+ * because an orchestrator runs jobs in another process (ADR 0020).
  */
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';

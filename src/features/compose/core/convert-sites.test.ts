@@ -1,4 +1,4 @@
-/** A Compose project at every site, with the values of each (ADR 0072). */
+/** A Compose project at every site, with the values of each (ADR 0023). */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
 import { describe, expect, test } from 'vitest';
 import { hostAccessOf } from '../../../core/access/host-access.ts';

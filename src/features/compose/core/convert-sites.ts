@@ -1,5 +1,5 @@
 /**
- * Converts a per-site project for its sites, when it is applied and when values change (ADR 0072).
+ * Converts a per-site project for its sites, when it is applied and when values change (ADR 0023).
  * The generators yield each conversion as a job, which the caller runs elsewhere. They read
  * the state only before their first yield.
  */

@@ -1,5 +1,5 @@
 /**
- * Converts a Docker Compose project to Tendril manifests (docs/how-to/compose.md, ADR 0072). It
+ * Converts a Docker Compose project to Tendril manifests (docs/how-to/compose.md, ADR 0023). It
  * follows the Compose Specification, and Docker Compose where the specification is silent. The
  * result depends only on the input, so the command line and an orchestrator get the same one.
  */

@@ -1,5 +1,5 @@
 /**
- * Runs conversion jobs one at a time in a child process, which exits when it is idle (ADR 0142).
+ * Runs conversion jobs one at a time in a child process, which exits when it is idle (ADR 0020).
  *
  *  - compose/isolated-conversion: A project that gets past the converter's own limits costs the
  *    orchestrator no memory, and delays each other job by at most one timeout.

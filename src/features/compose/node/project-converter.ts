@@ -1,5 +1,5 @@
 /**
- * Runs the conversions of per-site projects outside the state machine (ADR 0072). The replicated
+ * Runs the conversions of per-site projects outside the state machine (ADR 0023). The replicated
  * state says which sites are stale, so a new leader continues where the previous one stopped.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Chooses the instance for a debug session (ADR 0033).
+ * Chooses the instance for a debug session (ADR 0043).
  *
  *  - debug/no-arbitrary-site: A session never goes to an arbitrary site of a `per-site` or
  *    `per-node` service, because each site has its own data. Offline sites count too, so that the

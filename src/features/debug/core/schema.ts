@@ -1,5 +1,5 @@
 /**
- * Debug sessions: `exec`, `cp`, `port-forward` (ADR 0033) and `node shell` (ADR 0100). A client
+ * Debug sessions: `exec`, `cp`, `port-forward` and `node shell` (ADR 0043). A client
  * opens a WebSocket at the API, and each level opens a stream to the next one.
  * docs/how-to/debugging.md describes the messages.
  */

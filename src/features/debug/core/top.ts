@@ -1,4 +1,4 @@
-/** What nodes and instances use, measured on request for `tendril top` (ADR 0033). */
+/** What nodes and instances use, measured on request for `tendril top` (ADR 0043). */
 import * as z from 'zod/mini';
 
 export const TOP_PATH = '/v1/top';

@@ -44,7 +44,7 @@ export function failureFrame({ code, details, message }: CodedError): Buffer {
 
 /**
  * Parses a frame. Returns null for a frame that this release does not recognise, which receivers
- * ignore (ADR 0019).
+ * ignore (ADR 0005).
  */
 export function parseFrame(frame: Buffer): DebugFrame | null {
   const channel = CHANNELS[frame[0] ?? CHANNELS.length];

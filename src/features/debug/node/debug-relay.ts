@@ -1,5 +1,5 @@
 /**
- * The orchestrator's side of debug sessions (ADR 0033). It chooses the instance, records it,
+ * The orchestrator's side of debug sessions (ADR 0043). It chooses the instance, records it,
  * and passes the frames on over the tunnel to the child.
  */
 

@@ -1,4 +1,4 @@
-/** Serves debug sessions and `top` on a node. Loaded at the first use (ADR 0033). */
+/** Serves debug sessions and `top` on a node. Loaded at the first use (ADR 0043). */
 
 import { cpus, totalmem } from 'node:os';
 import { posix } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Runs `tendril node shell` on the machine, as the user of tendril (ADR 0100).
+ * Runs `tendril node shell` on the machine, as the user of tendril (ADR 0043).
  *
  *  - debug/node-may-forbid-shell: A node that forbids shells starts none, whatever its orchestrator
  *    requests. A pinned upgrade key forbids them by default, because a shell could replace the key.

@@ -1,4 +1,4 @@
-/** The routes for images (ADR 0104). */
+/** The routes for images (ADR 0034). */
 
 import { list, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';

@@ -1,4 +1,4 @@
-/** Limits of images (ADR 0104). */
+/** Limits of images (ADR 0034). */
 export const imageLimits = {
   /** Images of one namespace. Protects the memory and the snapshots of an orchestrator. */
   images: 1_000,

@@ -1,4 +1,4 @@
-/** The routes for the install script and its packages (ADR 0101). */
+/** The routes for the install script and its packages (ADR 0015). */
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import * as z from 'zod/mini';

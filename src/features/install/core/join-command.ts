@@ -3,7 +3,7 @@ import type { GroupView } from '../../../core/model/views/replicas.ts';
 
 const LOOPBACK_URL = /^https:\/\/(?:127\.|localhost(?::|$)|\[::1\])/;
 
-/** Only a learner can join at a learner (ADR 0144). */
+/** Only a learner can join at a learner (ADR 0014). */
 export function isAtLearner({ replicas }: Pick<GroupView, 'replicas'>): boolean {
   return replicas.some((one) => one.self && [one.role, one.wanted].includes('learner'));
 }

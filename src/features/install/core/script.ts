@@ -1,5 +1,5 @@
 /**
- * The POSIX shell script that installs and joins a machine (ADR 0101).
+ * The POSIX shell script that installs and joins a machine (ADR 0015).
  *
  *  - install/verify-before-use: Nothing is executed before its hash has matched, and the token goes
  *    only to a server with a certificate from the orchestrator's CA.

@@ -1,5 +1,5 @@
 /**
- * A formation describes a cluster that was formed from free nodes (ADR 0025). The nodes' home sends
+ * A formation describes a cluster that was formed from free nodes (ADR 0048). The nodes' home sends
  * the same message to the nodes and to the cluster, which forwards it to its own nodes. Every
  * change increases the formation's number, and a node follows the highest number that it has seen.
  */
@@ -61,7 +61,7 @@ export const formationSchema = z.strictObject({
   leadership: z.enum(LEADERSHIP_MODES),
   /** How long the cluster keeps the resource usage history of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
-  /** The only namespace whose work the cluster runs (ADR 0075). */
+  /** The only namespace whose work the cluster runs (ADR 0035). */
   dedicatedTo: z.optional(namespaceNameSchema),
   /**
    * The members that must not get new data, by their names at home, because the home may release

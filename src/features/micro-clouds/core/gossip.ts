@@ -1,4 +1,4 @@
-/** What the members of a formed cluster need for their gossip (ADR 0026). */
+/** What the members of a formed cluster need for their gossip (ADR 0048). */
 
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';

@@ -1,4 +1,4 @@
-/** The fields that formed clusters add to messages (ADR 0025, ADR 0026). */
+/** The fields that formed clusters add to messages (ADR 0048). */
 import * as z from 'zod/mini';
 import type { MessageFeature } from '../../../core/model/messages/feature-fields.ts';
 import { type FormationReport, formationReportSchema, formationSchema } from './formation.ts';

@@ -1,5 +1,5 @@
 /**
- * A node with a home decides where it works (ADR 0025). It is free, or it works in the cluster of
+ * A node with a home decides where it works (ADR 0048). It is free, or it works in the cluster of
  * the last formation that it was sent. `features/micro-clouds/node/pool-node.ts` carries out the
  * effects.
  *

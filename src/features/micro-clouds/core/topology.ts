@@ -1,5 +1,5 @@
 /**
- * The spec of a Topology: regions with clusters, which are formed from free nodes (ADR 0025). The
+ * The spec of a Topology: regions with clusters, which are formed from free nodes (ADR 0048). The
  * nodes of a cluster are named, or selected by their labels.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A node's folder for its formed cluster (ADR 0025), which holds the cluster's settings, keys and
+ * A node's folder for its formed cluster (ADR 0048), which holds the cluster's settings, keys and
  * log. The folder is in the data directory, and removing it returns the node to its state at home.
  */
 import { isEqual } from '../../../core/base/equal.ts';

@@ -1,6 +1,6 @@
 /**
  * Notifies a pool node of the formation updates that arrive over its uplink: from its home while
- * the node is free, and from its cluster later (ADR 0025).
+ * the node is free, and from its cluster later (ADR 0048).
  */
 
 import type { DownMessage } from '../../../core/model/messages/messages.ts';

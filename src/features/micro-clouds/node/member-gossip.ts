@@ -1,5 +1,5 @@
 /**
- * Runs gossip on a node in a formed cluster (ADR 0026). Until the orchestrator sends the member
+ * Runs gossip on a node in a formed cluster (ADR 0048). Until the orchestrator sends the member
  * list and the key, no port is opened and no gossip code is loaded.
  */
 import { openText } from '../../../adapters/tls/child-sealer.ts';

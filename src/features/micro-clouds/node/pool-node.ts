@@ -1,7 +1,7 @@
 /**
  * A node with a home. It waits there while it is free, and works in a formed cluster while it
  * belongs to one. `features/micro-clouds/core/node-life.ts` decides, and this file carries it out
- * within one process (ADR 0025). The class does no I/O of its own, so the simulation runs it too.
+ * within one process (ADR 0048). The class does no I/O of its own, so the simulation runs it too.
  */
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { unreachable } from '../../../core/base/assert.ts';

@@ -1,5 +1,5 @@
 /**
- * Runs a copy of an orchestrator's core in virtual time (ADR 0114). Its log commits at once, and
+ * Runs a copy of an orchestrator's core in virtual time (ADR 0027). Its log commits at once, and
  * models stand in for its children. The generators yield wherever the caller may take a break.
  *
  *  - plans/change-nothing: No effect of the copy leaves this file, and the live core is only read.

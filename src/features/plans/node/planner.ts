@@ -1,5 +1,5 @@
 /**
- * Makes plans for users, and rehearses for the parent (ADR 0114).
+ * Makes plans for users, and rehearses for the parent (ADR 0027).
  *
  * A plan first releases the version to all sites at once, which asks them in parallel. If no site
  * has a problem or a window, the order makes no difference. Otherwise a second pass takes turns.

@@ -1,4 +1,4 @@
-/** The steps of one node's reboot (ADR 0100). */
+/** The steps of one node's reboot (ADR 0045). */
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';

@@ -1,4 +1,4 @@
-/** Reboots the nodes of many sites, one at a time, in waves and windows (ADR 0112). */
+/** Reboots the nodes of many sites, one at a time, in waves and windows (ADR 0045). */
 import { nodeListSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import { formatTime } from '../../../cli/output/age.ts';

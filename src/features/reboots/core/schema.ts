@@ -1,4 +1,4 @@
-/** The steps of a reboot (ADR 0100). Each can be repeated. */
+/** The steps of a reboot (ADR 0045). Each can be repeated. */
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import type { NodeCall } from '../../../core/model/messages/node-call.ts';

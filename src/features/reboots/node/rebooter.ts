@@ -1,5 +1,5 @@
 /**
- * Announces a reboot, stops the node's instances and runs the system's reboot command (ADR 0100).
+ * Announces a reboot, stops the node's instances and runs the system's reboot command (ADR 0045).
  *
  *  - reboot/always-resumes: A reboot's state is only in memory, and each phase has a deadline. The
  *    instances therefore run again, whether the command, the link, tendril or the reboot fails.

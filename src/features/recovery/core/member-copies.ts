@@ -1,4 +1,4 @@
-/** How a backup gets to a member, and back to `tendril restore` (ADR 0092). */
+/** How a backup gets to a member, and back to `tendril restore` (ADR 0033). */
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import type { NodeCall } from '../../../core/model/messages/node-call.ts';

@@ -1,4 +1,4 @@
-/** Limits of tasks (ADR 0029). */
+/** Limits of tasks (ADR 0046). */
 export const taskLimits = {
   /** Tasks of one orchestrator. Protects its memory and its snapshots. */
   tasks: 1_000,

@@ -1,6 +1,6 @@
 /**
  * The fields that tasks add to messages, and the logic that decides when a child sends each result
- * (ADR 0029).
+ * (ADR 0046).
  */
 import * as z from 'zod/mini';
 import type { FieldReporter, MessageFeature } from '../../../core/model/messages/feature-fields.ts';

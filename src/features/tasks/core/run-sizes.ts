@@ -1,6 +1,6 @@
 /**
  * Limits the total size of runs. Each run has a copy of its configs and can have thousands of
- * parts, so a small request could otherwise store hundreds of megabytes (ADR 0130).
+ * parts, so a small request could otherwise store hundreds of megabytes (ADR 0021).
  *
  * Invariant:
  *  - tasks/bounded-works: The runs of one namespace have at most `namespaceRunsBytes` of works,

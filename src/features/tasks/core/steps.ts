@@ -353,7 +353,7 @@ function store(context: TaskStepContext, run: TaskRun, child: string, report: Ta
     : storeOutputs(objects, queue.workOf(run).rules, child, report, { atMs, quotas });
 }
 
-/** Keeps only as much of the reasons as the part's result could show (ADR 0136). */
+/** Keeps only as much of the reasons as the part's result could show (ADR 0021). */
 function refusedBy(context: TaskStepContext, one: PartOfRun, child: string, reason: string): void {
   const { part } = one;
   const earlier = Object.values(part.refusals ?? {});

@@ -1,6 +1,6 @@
 /**
  * Stores the output files of tasks as objects at the orchestrator that received the request (ADR
- * 0030).
+ * 0034).
  *
  *  - outputs/own-site-only: A site chooses the names in its results, so an output with such a name
  *    in its key never replaces the output of another site.

@@ -1,5 +1,5 @@
 /**
- * Tasks in messages between a parent and its child (ADR 0029). The parent leases attempts to the
+ * Tasks in messages between a parent and its child (ADR 0046). The parent leases attempts to the
  * child, and the child reports their results until the parent has recorded them.
  */
 

@@ -1,4 +1,4 @@
-/** Checks whether the namespace's quota allows a part of a run to start (ADR 0043). */
+/** Checks whether the namespace's quota allows a part of a run to start (ADR 0021). */
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import { addUse, explainScarcity, NO_USE, useOfOne } from '../../../core/capacity/quota-use.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';

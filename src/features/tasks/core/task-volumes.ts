@@ -1,5 +1,5 @@
 /**
- * The volumes that a task borrows from services (ADR 0094).
+ * The volumes that a task borrows from services (ADR 0046).
  *
  *  - tasks/own-scope-volumes: A task reaches only the volumes of its namespace and level.
  */

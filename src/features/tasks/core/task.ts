@@ -1,5 +1,5 @@
 /**
- * Tasks are work that runs to completion (ADR 0029). A task consists of a program, described like a
+ * Tasks are work that runs to completion (ADR 0046). A task consists of a program, described like a
  * service's, and of rules for where it runs, how often it is tried, and for how long.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Fetches the output files of tasks from the children that have run them, before their results are
- * recorded (ADR 0030).
+ * recorded (ADR 0034).
  */
 import { Condition } from '../../../async/condition.ts';
 import { must } from '../../../core/base/assert.ts';

@@ -1,4 +1,4 @@
-/** Gives a task the volumes and the connections of services (ADR 0094). */
+/** Gives a task the volumes and the connections of services (ADR 0046). */
 import { scopeOfAttempt } from '../../../core/access/scopes.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { WorkloadHost } from '../../../drivers/agent/workload-driver.ts';

@@ -1,4 +1,4 @@
-/** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0035). */
+/** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0045). */
 
 import * as z from 'zod/mini';
 import type { UserBackend } from '../../../api/access/user-backend.ts';

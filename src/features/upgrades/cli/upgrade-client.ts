@@ -1,5 +1,5 @@
 /**
- * A client for the upgrade API (ADR 0035). Cluster paths are relative to the root, not to
+ * A client for the upgrade API (ADR 0045). Cluster paths are relative to the root, not to
  * `--site`.
  */
 import * as z from 'zod/mini';

@@ -1,4 +1,4 @@
-/** Upgrades all nodes below an orchestrator, and prints a line for each (ADR 0035). */
+/** Upgrades all nodes below an orchestrator, and prints a line for each (ADR 0045). */
 
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';

@@ -1,4 +1,4 @@
-/** Limits of upgrades (ADR 0035). */
+/** Limits of upgrades (ADR 0045). */
 export const upgradeLimits = {
   /**
    * The maximum number of nodes that are upgraded concurrently. Protects orchestrators from too

@@ -1,5 +1,5 @@
 /**
- * The operator's side of the upgrade of one node (ADR 0035): chooses the next order from the last
+ * The operator's side of the upgrade of one node (ADR 0045): chooses the next order from the last
  * report. All state is on the node, so an upgrade that was interrupted can be repeated.
  */
 

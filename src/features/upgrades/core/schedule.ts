@@ -1,5 +1,5 @@
 /**
- * The sequence in which an upgrade reaches the nodes of a tree (ADR 0035).
+ * The sequence in which an upgrade reaches the nodes of a tree (ADR 0045).
  *
  *  - upgrade/replicas-restart-last: A replica restarts only after all nodes below its orchestrator,
  *    and never together with another replica of it. The leader is the last, unless it

@@ -1,6 +1,6 @@
 /**
  * The orders that an operator sends to a node during an upgrade, and the node's responses (ADR
- * 0035).
+ * 0045).
  */
 
 import * as z from 'zod/mini';
@@ -40,7 +40,7 @@ export const upgradeOrderSchema = z.strictObject({
   package: fileBlobSchema,
   /** The package's Node, which a node downloads only if it runs another version. */
   nodejs: z.optional(fileBlobSchema),
-  /** The operator's signature of the three fields above (ADR 0096). */
+  /** The operator's signature of the three fields above (ADR 0045). */
   signature: z.optional(signatureSchema),
   rotations: z.optional(keyRotationsSchema),
   /** Restarts outside the site's maintenance windows. */

@@ -1,5 +1,5 @@
 /**
- * Signs and verifies upgrades with the operator's Ed25519 key (ADR 0096).
+ * Signs and verifies upgrades with the operator's Ed25519 key (ADR 0045).
  *
  *  - upgrade/signed-by-pinned-key: A node that has pinned a key downloads and runs only what that
  *    key has signed, and replaces the key only with one that the key has named.

@@ -1,4 +1,4 @@
-/** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
+/** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0045). */
 
 import { call } from '../../../adapters/tls/call.ts';
 import type { UserBackend } from '../../../api/access/user-backend.ts';

@@ -1,5 +1,5 @@
 /**
- * The node's side of an upgrade (ADR 0035). Each process has one upgrader, whatever the node's
+ * The node's side of an upgrade (ADR 0045). Each process has one upgrader, whatever the node's
  * role, which is loaded when the first order arrives.
  */
 

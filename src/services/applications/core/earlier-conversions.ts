@@ -1,6 +1,6 @@
 /**
  * The conversions of the earlier releases of a per-site project that sites may still be sent,
- * because they are held, pinned or rolled back, or may get a new box (ADR 0072).
+ * because they are held, pinned or rolled back, or may get a new box (ADR 0023).
  */
 
 import type { ReleaseConversion } from '../../../core/model/application-requests.ts';

@@ -1,4 +1,4 @@
-/** What an orchestrator needs to convert a Compose project for each site (ADR 0072). */
+/** What an orchestrator needs to convert a Compose project for each site (ADR 0023). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../../core/base/ids.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';

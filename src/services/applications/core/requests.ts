@@ -174,7 +174,7 @@ function applyToAll(
   return ok({ effect: isChanged ? 'changed' : 'unchanged', name });
 }
 
-/** The requests for single resources whose host access the sender of `request` needs (ADR 0044). */
+/** The requests for single resources whose host access the sender of `request` needs (ADR 0018). */
 export function findEquivalentRequests(
   state: OrchestratorState,
   request: Exclude<ApplicationRequest, { type: 'deleteApplication' | 'storeSitePatches' }>,

@@ -1,4 +1,4 @@
-/** An Application: resources that are applied, updated and rolled back together (ADR 0072). */
+/** An Application: resources that are applied, updated and rolled back together (ADR 0022). */
 
 import * as z from 'zod/mini';
 import { intentFields } from '../../../changes/core/intent.ts';
@@ -45,7 +45,7 @@ const applicationSpecSchema = z.strictObject({
   spread: z._default(z.boolean(), false),
   /** The defaults for `backup` in each service. */
   backup: z.optional(sharedBackupSchema),
-  /** The waves of sites through which all services pass together (ADR 0109). */
+  /** The waves of sites through which all services pass together (ADR 0026). */
   rollout: z.optional(rolloutPolicySchema),
   /** The members. `db` in the application `shop` gets the name `shop-db`. */
   resources: z._default(

@@ -1,5 +1,5 @@
 /**
- * Keeps the patches of per-site projects in step with the values of sites (ADR 0072). The leader
+ * Keeps the patches of per-site projects in step with the values of sites (ADR 0023). The leader
  * converts outside the state machine, which only decides whether a conversion is still current.
  *
  * Invariant:

@@ -1,5 +1,5 @@
 /**
- * The log entries of a rotation (ADR 0102).
+ * The log entries of a rotation (ADR 0014).
  *
  *  - rotation/never-locked-out: The key that a member has on disk is accepted after every step.
  *  - rotation/old-keys-open-nothing: A confirmed key invalidates the member's former key, and a

@@ -1,5 +1,5 @@
 /**
- * Tells the failure of a node from the failure of a version (ADR 0082).
+ * Tells the failure of a node from the failure of a version (ADR 0039).
  *
  * Invariants:
  *  - conditions/fault-is-no-failure: An instance that a fault of its node keeps from running

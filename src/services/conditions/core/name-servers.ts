@@ -1,6 +1,6 @@
 /**
  * An engine gives a container the node's name servers once, when the container starts. They are
- * wrong after a new router, so its queries are redirected (ADR 0159).
+ * wrong after a new router, so its queries are redirected (ADR 0039).
  */
 
 /** Queries for a loopback address do not leave from the container, and few containers have IPv6. */

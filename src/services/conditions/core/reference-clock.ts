@@ -1,5 +1,5 @@
 /**
- * The time with which nodes compare their clocks (ADR 0084). It is the root's time, which every
+ * The time with which nodes compare their clocks (ADR 0013). It is the root's time, which every
  * orchestrator passes on, so that the only box of a site is checked too. A cluster that has not
  * heard from its parent uses its own time.
  */

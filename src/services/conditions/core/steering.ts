@@ -1,5 +1,5 @@
 /**
- * Steers instances away from children whose nodes cannot run them (ADR 0082).
+ * Steers instances away from children whose nodes cannot run them (ADR 0039).
  *
  * Invariants:
  *  - conditions/attempt-anyway: An instance that has no healthy place is placed on an impaired

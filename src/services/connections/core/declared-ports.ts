@@ -1,6 +1,6 @@
 /**
  * Turns the `publish` entries of the services that were declared here into the ports that each
- * orchestrator opens, with the certificates of their routes (ADR 0115).
+ * orchestrator opens, with the certificates of their routes (ADR 0042).
  *
  *  - https/one-namespace-per-host: All ports with a host belong to one namespace.
  *  - https/key-only-where-opened: A certificate is attached to the routes of its host and to

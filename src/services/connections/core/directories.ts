@@ -1,6 +1,6 @@
 /**
  * Tells each node which instances on the site's other nodes it may connect to directly, and which
- * nodes may connect to its own instances (ADR 0119).
+ * nodes may connect to its own instances (ADR 0040).
  *
  *  - connections/tickets-follow-assignments: A ticket depends only on membership, assignments and
  *    specs, never on readiness or connectivity, so it is still right after an outage.

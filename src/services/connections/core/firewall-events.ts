@@ -1,4 +1,4 @@
-/** The events about the firewall rules of a node (ADR 0055). */
+/** The events about the firewall rules of a node (ADR 0041). */
 
 import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides which connections the kernel leads straight to instances on the same node (ADR 0117). All
+ * Decides which connections the kernel leads straight to instances on the same node (ADR 0040). All
  * other connections go to the proxy.
  *
  *  - connections/kernel-as-proxy: The kernel leads a connection only to an instance that the proxy

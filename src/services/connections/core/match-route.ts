@@ -1,5 +1,5 @@
 /**
- * Chooses the route of an HTTP request by the longest prefix of its path (ADR 0115).
+ * Chooses the route of an HTTP request by the longest prefix of its path (ADR 0042).
  *
  *  - https/unambiguous-paths: A request is forwarded only if its path belongs to the same
  *    route however a program decodes it. The path itself is never rewritten.

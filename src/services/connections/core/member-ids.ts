@@ -1,5 +1,5 @@
 /**
- * The ids under which a relay keeps the tunnels of its children and replicas (ADR 0053).
+ * The ids under which a relay keeps the tunnels of its children and replicas (ADR 0016).
  *
  *  - connections/revoke-on-removal: A session ends after either of its nodes, or a cluster that
  *    relays it, has been removed.

@@ -1,4 +1,4 @@
-/** How the nodes of a site learn to connect to each other directly (ADR 0119). */
+/** How the nodes of a site learn to connect to each other directly (ADR 0040). */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';

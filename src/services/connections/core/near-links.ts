@@ -1,5 +1,5 @@
 /**
- * Which services are linked by `near`, and which of them start together (ADR 0137). The links are
+ * Which services are linked by `near`, and which of them start together (ADR 0012). The links are
  * kept between rounds. A group is found by following them from the service in question.
  *
  * Invariant:

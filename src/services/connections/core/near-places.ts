@@ -1,5 +1,5 @@
 /**
- * Where instances may run because their services use others with `near` (ADR 0031).
+ * Where instances may run because their services use others with `near` (ADR 0040).
  *
  * Invariants:
  *  - connections/placed-near: An instance is only placed near an instance of each service that it

@@ -1,6 +1,6 @@
 /**
  * Limits the ports that users declare. `limits.publishedPorts` bounds only those that are opened,
- * but every replica has to visit all of them to choose these (ADR 0134).
+ * but every replica has to visit all of them to choose these (ADR 0021).
  *
  *  - connections/bounded-declarations: A request may not take the declared ports beyond
  *    `limits.namespaceDeclaredPorts` in a namespace, or beyond `limits.declaredPorts` in total.

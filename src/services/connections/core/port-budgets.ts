@@ -1,4 +1,4 @@
-/** Shares the limits on published ports among the namespaces (ADR 0115). */
+/** Shares the limits on published ports among the namespaces (ADR 0042). */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import { haveOneOwner, ownerOf } from './share-port.ts';

@@ -1,5 +1,5 @@
 /**
- * The addresses at which published ports are open (ADR 0031), for DNS and `describe`. A cluster
+ * The addresses at which published ports are open (ADR 0040), for DNS and `describe`. A cluster
  * reports those of its replicas and of the clusters below it, as long as it publishes a port of its
  * parent.
  */

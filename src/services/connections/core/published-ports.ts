@@ -1,5 +1,5 @@
 /**
- * The ports that this orchestrator and the clusters below it open for users of services (ADR 0031).
+ * The ports that this orchestrator and the clusters below it open for users of services (ADR 0040).
  * An orchestrator tells each of its clusters what to open, and the cluster stores the list, so the
  * ports stay open while the parent is offline.
  *

@@ -1,5 +1,5 @@
 /**
- * The sizes of the flow-control windows at the receiving end of a tunnel (ADR 0031).
+ * The sizes of the flow-control windows at the receiving end of a tunnel (ADR 0040).
  *
  * A small window wastes a fast link. A large window fills the queues of a slow link, and all other
  * data waits behind them. So the window of the session follows the product of bandwidth and delay,

@@ -1,5 +1,5 @@
 /**
- * Tracks the users that reach this node's instances through Tendril (ADR 0031). To the kernel,
+ * Tracks the users that reach this node's instances through Tendril (ADR 0040). To the kernel,
  * their connections come from this machine, so they are counted here instead, with their real
  * origin and end-to-end round trip.
  */

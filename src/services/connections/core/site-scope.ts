@@ -1,5 +1,5 @@
 /**
- * Keeps connections to `per-site` and `per-node` services within one site (ADR 0052). Their
+ * Keeps connections to `per-site` and `per-node` services within one site (ADR 0040). Their
  * instances usually hold the data of their site, so they are not interchangeable.
  *
  *  - connections/stay-in-site: A connection to such a service reaches only an instance at the site

@@ -1,4 +1,4 @@
-/** Decides the order in which a node tries the instances of a used service (ADR 0031). */
+/** Decides the order in which a node tries the instances of a used service (ADR 0040). */
 import type { ServiceTarget, TargetChoice } from '../../../core/model/messages/connections.ts';
 
 /** A node's connection history with one instance. */

@@ -1,5 +1,5 @@
 /**
- * Which instances an instance may connect with (ADR 0031). An instance in a cluster may consist of
+ * Which instances an instance may connect with (ADR 0040). An instance in a cluster may consist of
  * several copies there. A target is an instance or one of its copies.
  *
  *  - connections/declared-use-only: An instance gets a connection only with a service that its own

@@ -1,5 +1,5 @@
 /**
- * The connections over which routes send their requests to one service (ADR 0115).
+ * The connections over which routes send their requests to one service (ADR 0042).
  *
  *  - https/drain-before-stop: No request starts on a connection older than
  *    `limits.routeReuseMs`, and a node accepts no such connection for a withdrawn instance. The

@@ -1,5 +1,5 @@
 /**
- * Compares the kernel's firewall with the node's rules and with Docker's (ADR 0055): soon after any
+ * Compares the kernel's firewall with the node's rules and with Docker's (ADR 0041): soon after any
  * change of the firewall, and rarely otherwise. Docker would recreate its own rules only at a
  * restart, which stops every container.
  */

@@ -1,4 +1,4 @@
-/** Reads the metrics of an instance over the tree, for Prometheus (ADR 0031). */
+/** Reads the metrics of an instance over the tree, for Prometheus (ADR 0040). */
 import type { IncomingMessage } from 'node:http';
 import { Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { secureAsClient } from '../../../adapters/tls/peer-tls.ts';

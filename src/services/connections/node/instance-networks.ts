@@ -1,9 +1,9 @@
 /**
  * Lets instances connect to the services that they use, and closes their ports to others (ADR
- * 0031). An instance gets one address per used service, which `ServiceProxy` serves on one port.
+ * 0040). An instance gets one address per used service, which `ServiceProxy` serves on one port.
  * With firewall rules, every port of the address leads to that listener, for this instance only,
  * and the service's name resolves to the address. While the service has ready instances on this
- * node, the rules lead straight to them instead (ADR 0117).
+ * node, the rules lead straight to them instead (ADR 0040).
  *
  * The address encodes the port, so it belongs to one instance on the machine.
  *

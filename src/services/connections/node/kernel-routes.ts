@@ -1,6 +1,6 @@
 /**
  * Finds the addresses of the instances to which the kernel leads connections, and keeps the
- * kernel's connection tracking in line with them (ADR 0117).
+ * kernel's connection tracking in line with them (ADR 0040).
  *
  *  - connections/flows-follow-rules: Once the rules have changed, no UDP flow and no unfinished TCP
  *    handshake stays with a destination that the rules no longer have.

@@ -1,4 +1,4 @@
-/** Asks the parent for the instances of used services, and caches its responses (ADR 0031). */
+/** Asks the parent for the instances of used services, and caches its responses (ADR 0040). */
 import type { KeptTunnel } from '../../../adapters/streams/kept-tunnel.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { limits } from '../../../core/base/limits/limits.ts';

@@ -1,5 +1,5 @@
 /**
- * Opens and closes the port at which the site's other nodes connect directly (ADR 0119).
+ * Opens and closes the port at which the site's other nodes connect directly (ADR 0040).
  *
  *  - connections/listen-only-when-used: The port is open only while another node has a ticket for
  *    an assigned instance, and on a public address only if the operator has allowed that.

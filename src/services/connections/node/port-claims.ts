@@ -1,5 +1,5 @@
 /**
- * The published ports that this replica had before anything else on its machine (ADR 0140). They
+ * The published ports that this replica had before anything else on its machine (ADR 0041). They
  * are stored, because after a power cut nothing else shows who came first.
  */
 import * as z from 'zod/mini';

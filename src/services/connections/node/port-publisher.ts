@@ -1,4 +1,4 @@
-/** Opens the published ports of services, and connects their users (ADR 0031). */
+/** Opens the published ports of services, and connects their users (ADR 0040). */
 
 import type { Duplex } from 'node:stream';
 import { abort } from '../../../adapters/streams/join.ts';

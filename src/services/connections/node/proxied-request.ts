@@ -1,5 +1,5 @@
 /**
- * Forwards one request of a route to an instance as HTTP/1.1, and its response back (ADR 0115).
+ * Forwards one request of a route to an instance as HTTP/1.1, and its response back (ADR 0042).
  *
  *  - https/own-framing: Each request is parsed and written anew, with one header that gives its
  *    length. A message that breaks off is never passed on as complete.

@@ -1,5 +1,5 @@
 /**
- * Opens the published ports of services on this replica (ADR 0031). Users are connected the same
+ * Opens the published ports of services on this replica (ADR 0040). Users are connected the same
  * way a node connects its instances to services: through the replica that tracks the instances.
  */
 import type { Duplex } from 'node:stream';

@@ -1,5 +1,5 @@
 /**
- * Relays service connections between this orchestrator's children, and to its parent (ADR 0031).
+ * Relays service connections between this orchestrator's children, and to its parent (ADR 0040).
  * The nodes at both ends encrypt them, so the relay cannot read them.
  *
  *  - connections/opaque-to-relays: An orchestrator sees no payload, except from users without TLS
@@ -356,7 +356,7 @@ export class Relay implements Subsystem {
     throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
   }
 
-  /** Forwards the stream of a live migration from its source towards its target (ADR 0038). */
+  /** Forwards the stream of a live migration from its source towards its target (ADR 0032). */
   async #migrate(child: string, request: StreamRequest): Promise<OpenedStream> {
     const source = request.headers[INSTANCE] ?? '';
     const next = routeFromSource(this.#components.core.state, child, source);

@@ -400,7 +400,7 @@ test('a route keeps its certificate if the next one is unusable, but passes it t
   ]);
 });
 
-test('a client that prefers HTTP/2 gets HTTP/1.1 (ADR 0145)', async () => {
+test('a client that prefers HTTP/2 gets HTTP/1.1 (ADR 0042)', async () => {
   const { options, port } = await start();
   const ALPNProtocols = ['h2', 'http/1.1'];
   const socket = connectTls({ ...options, ALPNProtocols, host: '127.0.0.1', port });

@@ -1,6 +1,6 @@
 /**
- * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 (ADR 0145), and on plain HTTP
- * ports redirects and responds to HTTP-01 challenges (ADR 0115).
+ * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 (ADR 0042), and on plain HTTP
+ * ports redirects and responds to HTTP-01 challenges (ADR 0042).
  *
  *  - https/host-is-server-name: A request reaches only the routes of the host for which its TLS
  *    connection was opened.

@@ -1,5 +1,5 @@
 /**
- * Manages the connections from one local instance to one of the services that it uses (ADR 0031).
+ * Manages the connections from one local instance to one of the services that it uses (ADR 0040).
  */
 import type { Duplex } from 'node:stream';
 import { LimitedQueue } from '../../../async/limited-queue.ts';

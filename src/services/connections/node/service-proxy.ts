@@ -1,5 +1,5 @@
 /**
- * Gives each instance a local address for each service that it uses (ADR 0031). The address stays
+ * Gives each instance a local address for each service that it uses (ADR 0040). The address stays
  * the same while the instance runs, also across restarts of this program.
  */
 

@@ -1,5 +1,5 @@
 /**
- * What another node may reach with a relayed session (ADR 0053). The instance's own node enforces
+ * What another node may reach with a relayed session (ADR 0016). The instance's own node enforces
  * this, because a relay cannot see the connections in a session.
  *
  *  - connections/revoke-on-unshare: Once a node has learned that a sharing has ended, the sessions

@@ -1,5 +1,5 @@
 /**
- * The directory that the orchestrator has last sent to this node (ADR 0119). It is stored, so the
+ * The directory that the orchestrator has last sent to this node (ADR 0040). It is stored, so the
  * site's services find each other after a reboot without their orchestrator.
  *
  *  - connections/tickets-expire: A ticket that has not been renewed for `limits.ticketLifetimeMs`

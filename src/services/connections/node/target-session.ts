@@ -1,6 +1,6 @@
 /**
  * Connections from this node to one instance on another node. They share a direct session if the
- * directory has an address that works (ADR 0119), and otherwise one that the orchestrators relay.
+ * directory has an address that works (ADR 0040), and otherwise one that the orchestrators relay.
  */
 import type { Duplex } from 'node:stream';
 import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides what happens to a machine that polls with an enrolment token (ADR 0099).
+ * Decides what happens to a machine that polls with an enrolment token (ADR 0015).
  *
  *  - enrolment/serial-works-once: A serial number approves one machine, for a Site that has not
  *    joined, until the Site's deadline. A backup cannot know which serial numbers were used after

@@ -1,5 +1,5 @@
 /**
- * Disarms the enrolment tokens that a thief may have (ADR 0099). Their boxes still appear on the
+ * Disarms the enrolment tokens that a thief may have (ADR 0015). Their boxes still appear on the
  * waiting list, so a spare box or the next shop needs only an approval, and no new image.
  *
  *  - enrolment/stolen-card-claims-nothing: Once a site is revoked, no machine becomes a site by

@@ -1,4 +1,4 @@
-/** Records which machines run from a member's data directories (ADR 0103). */
+/** Records which machines run from a member's data directories (ADR 0015). */
 import { enrolmentLimits } from './limits.ts';
 import { type Hardware, shortenMachineId } from './schema.ts';
 

@@ -24,7 +24,7 @@ const factsSchema = z.object({
 export type EnrolmentFacts = z.output<typeof factsSchema>;
 export type Hardware = Omit<EnrolmentFacts, 'hostname'>;
 
-/** What a member says about itself when it opens its uplink (ADR 0103). */
+/** What a member says about itself when it opens its uplink (ADR 0015). */
 export const machineHeaderSchema = z.object({
   /** The id of the data directory. */
   uid: boundedString(64),

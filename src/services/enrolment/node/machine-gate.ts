@@ -1,5 +1,5 @@
 /**
- * Decides which of several machines with one identity gets the uplink (ADR 0103).
+ * Decides which of several machines with one identity gets the uplink (ADR 0015).
  *
  *  - enrolment/refuse-only-on-proof: A machine is refused only after two processes from one data
  *    directory have been alive at the same time.

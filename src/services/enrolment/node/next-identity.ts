@@ -1,5 +1,5 @@
 /**
- * Returns a box to the waiting list while its parent refuses it (ADR 0099).
+ * Returns a box to the waiting list while its parent refuses it (ADR 0015).
  *
  *  - enrolment/refusal-changes-nothing: A refused box keeps its identity and its services until it
  *    has joined with a new approval, because a restored parent also refuses rightful members.

@@ -1,4 +1,4 @@
-/** The child's side of ADR 0103: describes its machine, and stays away while it is refused. */
+/** The child's side of ADR 0015: describes its machine, and stays away while it is refused. */
 import { randomBytes } from 'node:crypto';
 import { CodedError } from '../../../core/model/errors.ts';
 import { MACHINE_HEADER } from '../../../core/model/messages/membership.ts';

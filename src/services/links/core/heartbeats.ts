@@ -1,5 +1,5 @@
 /**
- * Chooses each child's heartbeat interval from how soon its loss must be noticed (ADR 0085).
+ * Chooses each child's heartbeat interval from how soon its loss must be noticed (ADR 0009).
  *
  *  - links/heartbeat-follows-need: By default, a child sends a heartbeat every second only while
  *    its loss would start a replacement, or while one end waits for the other.

@@ -1,4 +1,4 @@
-/** Follows a live migration to its end, and shows its progress (ADR 0038). */
+/** Follows a live migration to its end, and shows its progress (ADR 0032). */
 
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { follow } from '../../../cli/api/follow.ts';

@@ -1,4 +1,4 @@
-/** How requests, decisions and the parent change the state of live migrations (ADR 0038). */
+/** How requests, decisions and the parent change the state of live migrations (ADR 0032). */
 
 import { isEqual } from '../../../core/base/equal.ts';
 import type { MigrationOrder } from '../../../core/model/messages/live-migration.ts';

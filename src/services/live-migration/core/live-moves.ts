@@ -1,5 +1,5 @@
 /**
- * The decisions about live migrations of virtual machines (ADR 0038). A live move has four stages:
+ * The decisions about live migrations of virtual machines (ADR 0032). A live move has four stages:
  *
  *   requested     there is no successor yet
  *   preparing     the successor starts without a guest

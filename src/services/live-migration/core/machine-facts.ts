@@ -1,4 +1,4 @@
-/** What two nodes compare before a virtual machine moves from one to the other (ADR 0038). */
+/** What two nodes compare before a virtual machine moves from one to the other (ADR 0032). */
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Applies live migration orders to an instance on its node (ADR 0038). The driver carries out each
+ * Applies live migration orders to an instance on its node (ADR 0032). The driver carries out each
  * order and reports its phases.
  *
  * Invariants:

@@ -1,5 +1,5 @@
 /**
- * Where an orchestrator passes the stream of a live migration (ADR 0038).
+ * Where an orchestrator passes the stream of a live migration (ADR 0032).
  *
  *  - migration/only-source-connects: Only the source reaches the target of a migration.
  */

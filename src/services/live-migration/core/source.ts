@@ -1,5 +1,5 @@
 /**
- * The steps with which a node sends a running virtual machine to another node (ADR 0038). The
+ * The steps with which a node sends a running virtual machine to another node (ADR 0032). The
  * driver performs one step at a time and reports its outcome.
  *
  * Invariants:

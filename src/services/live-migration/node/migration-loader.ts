@@ -1,4 +1,4 @@
-/** Loads the code of live migrations when this node first needs it (ADR 0038). */
+/** Loads the code of live migrations when this node first needs it (ADR 0032). */
 import { join } from 'node:path';
 import { NativeInstance } from '../../../adapters/shared/supervisor/instance.ts';
 import type { Runtime } from '../../../ports/runtime.ts';

@@ -1,5 +1,5 @@
 /**
- * The target of a live migration, which serves one session from the source (ADR 0038). It needs no
+ * The target of a live migration, which serves one session from the source (ADR 0032). It needs no
  * timeouts, because the source enforces them and the orchestrator removes an abandoned target.
  */
 import type { Duplex } from 'node:stream';

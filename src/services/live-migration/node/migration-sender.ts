@@ -1,4 +1,4 @@
-/** The source of a live migration: performs the steps of `MigrationSource` (ADR 0038). */
+/** The source of a live migration: performs the steps of `MigrationSource` (ADR 0032). */
 import type { Duplex } from 'node:stream';
 import type { QemuMachine } from '../../../adapters/native/vm/qemu-machine.ts';
 import { join } from '../../../adapters/streams/join.ts';

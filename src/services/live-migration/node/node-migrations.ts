@@ -1,5 +1,5 @@
 /**
- * Manages the live migrations from and to this node (ADR 0038). This module is loaded when the
+ * Manages the live migrations from and to this node (ADR 0032). This module is loaded when the
  * first one starts.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Takes a command that maintains machines through waves and windows (ADR 0112). It stores nothing:
+ * Takes a command that maintains machines through waves and windows (ADR 0045). It stores nothing:
  * the machines show what has been done and when, so a second run continues the first.
  */
 import { formatTime } from '../../../cli/output/age.ts';

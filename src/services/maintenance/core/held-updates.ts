@@ -130,7 +130,7 @@ export function makeWayForRepairs(plan: ServicePlan): void {
 
 /**
  * Drops the successors of an interrupted switch that are not ready. They may never be, and the next
- * switch needs their place, because an instance has only one successor (ADR 0066).
+ * switch needs their place, because an instance has only one successor (ADR 0025).
  */
 export function dropOvertakenSuccessors(plan: ServicePlan): void {
   const overtaken = findOvertaken(plan);

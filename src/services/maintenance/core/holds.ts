@@ -1,5 +1,5 @@
 /**
- * The gate between a staged version and its activation at a site (ADR 0110).
+ * The gate between a staged version and its activation at a site (ADR 0026).
  *
  * Invariants:
  *  - maintenance/released-only: A site begins no switch while the parent holds any of its members,

@@ -1,5 +1,5 @@
 /**
- * The gate for upgrades and reboots at a site (ADR 0112).
+ * The gate for upgrades and reboots at a site (ADR 0045).
  *
  *  - maintenance/site-refuses-restart: Without `isNow`, a site begins no upgrade's restart and no
  *    reboot outside its windows, whatever the command sends.

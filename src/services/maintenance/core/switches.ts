@@ -1,5 +1,5 @@
 /**
- * What the log says about a site's switch to a new version (ADR 0110). Until the switch begins, a
+ * What the log says about a site's switch to a new version (ADR 0026). Until the switch begins, a
  * service has a `pendingSwitch`, which names the version that serves meanwhile.
  *
  * Invariant:
@@ -115,7 +115,7 @@ export function servingVersionOf(service: ServiceRecord): VersionRecord | undefi
   return versionOf(service, service.pendingSwitch?.from ?? service.generation);
 }
 
-/** Whether the pending version has interrupted a trial or a rollback (ADR 0066). */
+/** Whether the pending version has interrupted a trial or a rollback (ADR 0025). */
 export function hasInterruptedSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!service.pendingSwitch || !isOnTrial(service)) return false;
   const isUnproven = ({ generation, isStaging }: InstanceRecord) =>

@@ -1,6 +1,6 @@
 /**
  * A cluster runs each service of its parent as one service, with one assignment for each instance
- * that the parent has placed there (ADR 0003). These functions say what an assignment asks for.
+ * that the parent has placed there (ADR 0006). These functions say what an assignment asks for.
  */
 
 import { must } from '../../../core/base/assert.ts';

@@ -194,7 +194,7 @@ function readConfigs(state: Contents, spec: Pick<ServiceSpec, 'configs' | 'files
 
 /**
  * Explains which limit `withContents` would exceed, or returns null. `user` is a phrase such as
- * `service web`. Each config is small, but a spec can use one hundreds of times (ADR 0127).
+ * `service web`. Each config is small, but a spec can use one hundreds of times (ADR 0021).
  */
 export function explainOversized(
   all: Contents,

@@ -1,5 +1,5 @@
 /**
- * Limits the work of searches that find no place (ADR 0137). They produce no decision, so the size
+ * Limits the work of searches that find no place (ADR 0012). They produce no decision, so the size
  * of a round does not limit them.
  *
  * Invariants:

@@ -1,7 +1,7 @@
 /**
  * Slows down a service whose decisions undo each other, or that the log keeps rejecting. Such a
  * loop is a defect, but without a back-off it would write entries as fast as the disk takes them
- * (ADR 0146). The idea is from the rate-limited work queues of Kubernetes controllers.
+ * (ADR 0012). The idea is from the rate-limited work queues of Kubernetes controllers.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';

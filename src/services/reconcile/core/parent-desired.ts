@@ -1,4 +1,4 @@
-/** Applies the desired state that the parent has sent to this cluster (ADR 0003). */
+/** Applies the desired state that the parent has sent to this cluster (ADR 0006). */
 
 import { must } from '../../../core/base/assert.ts';
 import { levelOf } from '../../../core/base/ids.ts';

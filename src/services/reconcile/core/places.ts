@@ -1,5 +1,5 @@
 /**
- * Services with one instance for each place (`replicas: per-node` and `per-site`, ADR 0022). A
+ * Services with one instance for each place (`replicas: per-node` and `per-site`, ADR 0006). A
  * place is a child of this orchestrator. With `per-site`, its own nodes together are one place.
  *
  * Invariants:
@@ -9,7 +9,7 @@
  *    that is being drained, or that is dedicated to another namespace. A pinned site keeps the
  *    `placement` of its version, and so does every site during waves (waves/deselect-last).
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
- *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
+ *    offline node, and no lack of a runtime, a device or capacity (ADR 0006).
  *  - places/replacement-waits: A member that replaces another one is not skipped at a site that
  *    cannot run it. Its instance waits, so the site does not stop the old member.
  */

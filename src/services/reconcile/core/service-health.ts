@@ -1,5 +1,5 @@
 /**
- * Which of a service's instances serve, and why the others do not (ADR 0071). The phase of a
+ * Which of a service's instances serve, and why the others do not (ADR 0029). The phase of a
  * service, a cluster's report to its parent and the alerts all rest on this one assessment.
  *
  *  - health/offline-is-not-down: The last report of an offline site never counts as a failure.

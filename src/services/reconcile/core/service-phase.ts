@@ -1,4 +1,4 @@
-/** The phase of a service and the reason for it (ADR 0071). A reason starts with its cause. */
+/** The phase of a service and the reason for it (ADR 0029). A reason starts with its cause. */
 
 import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';

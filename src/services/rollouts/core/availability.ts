@@ -1,6 +1,6 @@
 /**
  * Whether a child can start instances now. Availability decides when a rollout continues, and never
- * where a service belongs (ADR 0048).
+ * where a service belongs (ADR 0006).
  */
 
 import { must } from '../../../core/base/assert.ts';

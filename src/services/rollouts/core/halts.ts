@@ -1,8 +1,8 @@
 /**
  * A rollout halts when a version fails and the service does not roll back: `update.rollback` is
  * `manual`, the release runs a migration, or the version has already worked at other sites
- * (ADR 0066). With waves, the failures recorded here halt it only once a wave has too many of them
- * (ADR 0109).
+ * (ADR 0025). With waves, the failures recorded here halt it only once a wave has too many of them
+ * (ADR 0026).
  *
  * Invariants:
  *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It

@@ -1,6 +1,6 @@
 /**
  * A site or node that goes offline during its switch may have been taken down by the release
- * (ADR 0151). The log records who is switching, because reports do not survive a restart.
+ * (ADR 0025). The log records who is switching, because reports do not survive a restart.
  *
  * Invariant:
  *  - silent-sites/no-verdict: A release on trial neither completes nor reaches further sites while

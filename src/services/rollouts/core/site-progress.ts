@@ -1,4 +1,4 @@
-/** How far a cluster has got with the version that its parent has released to it (ADR 0066). */
+/** How far a cluster has got with the version that its parent has released to it (ADR 0025). */
 
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';

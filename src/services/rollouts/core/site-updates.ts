@@ -1,5 +1,5 @@
 /**
- * Updates that a cluster carries out for its parent (ADR 0066). The parent's instance keeps its id
+ * Updates that a cluster carries out for its parent (ADR 0025). The parent's instance keeps its id
  * and gets the new version, and the cluster replaces the copies that run it.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Which of its instances a site judges, which version it resumes, and what it reports about a
- * rollback (ADR 0066).
+ * rollback (ADR 0025).
  *
  * Invariants:
  *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its

@@ -1,5 +1,5 @@
 /**
- * Replacements in which the old instance has to stop before its successor starts (ADR 0048). The
+ * Replacements in which the old instance has to stop before its successor starts (ADR 0024). The
  * successor gets its place and is staged there, then the old instance stops, and then the successor
  * is activated.
  *

@@ -1,4 +1,4 @@
-/** The requests and the parent's orders that stop and start a service (ADR 0070). */
+/** The requests and the parent's orders that stop and start a service (ADR 0024). */
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok } from '../../../core/base/result.ts';
 import { reportedReason, type ServiceStop } from '../../../core/model/messages/messages.ts';

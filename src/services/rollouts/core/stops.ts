@@ -1,5 +1,5 @@
 /**
- * Services that an operator has stopped (ADR 0070). The instances keep their records and their
+ * Services that an operator has stopped (ADR 0024). The instances keep their records and their
  * assignments, and only their nodes end the programs.
  *
  * Invariants:

@@ -1,6 +1,6 @@
 /**
  * A release that needs less than its predecessor, for example no camera, also reaches nodes on
- * which the predecessor cannot run. Its rollback cannot finish there (ADR 0139).
+ * which the predecessor cannot run. Its rollback cannot finish there (ADR 0024).
  *
  * Invariant:
  *  - rollouts/skip-unsuitable-nodes: A node that cannot run the earlier version neither fails a

@@ -68,7 +68,7 @@ export function addVersion(service: ServiceRecord, version: NewVersion, changes:
   noteVersion(service, version);
 }
 
-/** A site's rollbacks and its own restarts never wait for a switch (ADR 0110). */
+/** A site's rollbacks and its own restarts never wait for a switch (ADR 0026). */
 function findPendingSwitch(
   { generation, owner, pendingSwitch, versions }: ServiceRecord,
   { cause, sameAs }: NewVersion,

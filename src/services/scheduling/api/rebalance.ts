@@ -1,4 +1,4 @@
-/** Moves instances to the nodes and clusters that placement prefers now (ADR 0040). */
+/** Moves instances to the nodes and clusters that placement prefers now (ADR 0035). */
 
 import type { Api } from '../../../api/context.ts';
 import { refusalError } from '../../../api/errors.ts';

@@ -1,6 +1,6 @@
 /**
  * Limits the size of the assignments that one namespace has at one child. Each assignment carries
- * a complete spec, so a large config is multiplied by the number of instances (ADR 0128).
+ * a complete spec, so a large config is multiplied by the number of instances (ADR 0021).
  *
  * Invariant:
  *  - placer/bounded-assignments: A child that has reached `limits.childAssignmentBytes` for a

@@ -1,6 +1,6 @@
 /**
  * Requests and caches the scores of the operator's policy module, and tracks which services are
- * waiting for them (ADR 0040).
+ * waiting for them (ADR 0035).
  *
  * Invariants:
  *  - policy-module/one-query-in-flight: One query is in flight at a time. Services take turns.

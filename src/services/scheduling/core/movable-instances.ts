@@ -1,4 +1,4 @@
-/** Which instances `tendril rebalance` may move, and why the others stay (ADR 0040). */
+/** Which instances `tendril rebalance` may move, and why the others stay (ADR 0035). */
 
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result } from '../../../core/base/result.ts';

@@ -1,5 +1,5 @@
 /**
- * One process that runs a policy module (ADR 0040). It reads lines of JSON from its standard input,
+ * One process that runs a policy module (ADR 0035). It reads lines of JSON from its standard input,
  * and responds to each with one line. The module can write anything, so responses are not trusted.
  */
 

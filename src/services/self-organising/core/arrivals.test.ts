@@ -1,4 +1,4 @@
-/** The orders about moved users, and the outcome of their moves (ADR 0074). */
+/** The orders about moved users, and the outcome of their moves (ADR 0047). */
 import { describe, expect, test } from 'vitest';
 import type { Departure, HandoverOrder } from '../../../core/model/messages/handover.ts';
 import type { InstanceUsage } from '../../../core/model/spec/self-organising.ts';

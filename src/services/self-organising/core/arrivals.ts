@@ -1,5 +1,5 @@
 /**
- * Decides whether moved users have arrived, from the reports of both instances (ADR 0074).
+ * Decides whether moved users have arrived, from the reports of both instances (ADR 0047).
  *
  * Invariants:
  *  - handover/outcome-settles: A move fails at most once and arrives at most once, and never fails

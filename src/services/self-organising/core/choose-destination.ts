@@ -1,5 +1,5 @@
 /**
- * Chooses the instance of a service that a user gets (ADR 0024). All replicas choose the same one:
+ * Chooses the instance of a service that a user gets (ADR 0047). All replicas choose the same one:
  *
  *   1. where the users of this network were moved to
  *   2. the fastest one, if round trips from this network are known

@@ -1,6 +1,6 @@
 /**
  * Tells each child which users should leave its instances and where they should go, and which users
- * to expect (ADR 0074). Orders follow from the log and from the parent's orders, so children do not
+ * to expect (ADR 0047). Orders follow from the log and from the parent's orders, so children do not
  * store them, and get them again in each session.
  */
 import { isEqual } from '../../../core/base/equal.ts';

@@ -1,4 +1,4 @@
-/** When `handover: close` may close a connection without breaking a request (ADR 0074). */
+/** When `handover: close` may close a connection without breaking a request (ADR 0047). */
 import type { ConnectionActivity } from '../../../core/model/spec/self-organising.ts';
 
 /** The instance has probably finished its response after sending nothing for this long. */

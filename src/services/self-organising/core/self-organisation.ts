@@ -1,6 +1,6 @@
 /**
  * What a self-organising service needs for its users: other instances for them, one instance more,
- * or one less (ADR 0024; VineIO, section 3.1.2 and table 3.1). It follows what nodes report of the
+ * or one less (ADR 0047; VineIO, section 3.1.2 and table 3.1). It follows what nodes report of the
  * users and of their machines.
  *
  * Invariants:

@@ -1,5 +1,5 @@
 /**
- * Where users find a service, for DNS (ADR 0024): its ready instances, those at other sites, and
+ * Where users find a service, for DNS (ADR 0047): its ready instances, those at other sites, and
  * the users that were moved.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Measures once a second how the self-organising services of this node are used, and adds the
- * result to the reports of their instances (ADR 0024). Without such a service it does nothing.
+ * result to the reports of their instances (ADR 0047). Without such a service it does nothing.
  */
 import type { AgentInput, EmitEffect } from '../../../core/agent/contract.ts';
 import { connectingChecksUnderWay } from '../../../core/agent/health.ts';

@@ -1,5 +1,5 @@
 /**
- * Closes the connections of moved users between two requests, for `handover: close` (ADR 0074). The
+ * Closes the connections of moved users between two requests, for `handover: close` (ADR 0047). The
  * connections are listed with each move and each measurement, and then checked often enough to
  * catch the moment after a response.
  */

@@ -1,4 +1,4 @@
-/** The users who send UDP datagrams to the instances of this node (ADR 0074). */
+/** The users who send UDP datagrams to the instances of this node (ADR 0047). */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ListeningProcess } from '../../../ports/runtime.ts';

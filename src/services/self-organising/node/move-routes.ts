@@ -1,5 +1,5 @@
 /**
- * Tells a program on its socket which users should go to another instance (ADR 0074):
+ * Tells a program on its socket which users should go to another instance (ADR 0047):
  *
  *   GET /moves           the instance's own address, and each moved network with its target
  *   GET /moves?watch     the same, as one line of JSON now and after each change

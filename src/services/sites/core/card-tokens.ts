@@ -1,4 +1,4 @@
-/** Knows which of this orchestrator's tokens may be on the card of a site (ADR 0098). */
+/** Knows which of this orchestrator's tokens may be on the card of a site (ADR 0016). */
 import { isClockSet } from '../../../core/base/clock-history.ts';
 import type { ChildRecord, TokenRecord } from '../../../core/model/messages/membership.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';

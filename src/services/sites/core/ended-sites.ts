@@ -1,6 +1,6 @@
 /**
  * How the end of a site reaches the orchestrators above its region, which have ordered its
- * certificates and may have enrolled its box (ADR 0098).
+ * certificates and may have enrolled its box (ADR 0016).
  *
  *  - sites/end-reaches-root: A region keeps reporting the last key that has ended under each name,
  *    so an end is also noticed if the site was replaced or removed while the region was offline.

@@ -1,4 +1,4 @@
-/** What has ended with a revoked site, and what a thief of its box has (ADR 0098). */
+/** What has ended with a revoked site, and what a thief of its box has (ADR 0016). */
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';

@@ -1,5 +1,5 @@
 /**
- * Locks a site out without giving up its name or its data (ADR 0098).
+ * Locks a site out without giving up its name or its data (ADR 0016).
  *
  *  - sites/revoked-opens-nothing: After a revocation, neither the site's key nor a join token on
  *    its card is accepted. Only a new token for its name admits a machine in its place.

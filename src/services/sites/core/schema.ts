@@ -1,4 +1,4 @@
-/** The Site resource, and the view that combines it with what the site has reported (ADR 0067). */
+/** The Site resource, and the view that combines it with what the site has reported (ADR 0029). */
 
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';

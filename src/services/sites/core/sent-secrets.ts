@@ -1,10 +1,10 @@
 /**
  * Remembers the secrets that each site has been assigned, because a stolen card may have any of
- * them (ADR 0098).
+ * them (ADR 0016).
  *
  *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster records its name.
  *  - sites/bounded-sent-secrets: A name that exceeds its namespace's share of the list is recorded
- *    as `*.NAMESPACE`, which stands for all secrets of that namespace (ADR 0136).
+ *    as `*.NAMESPACE`, which stands for all secrets of that namespace (ADR 0021).
  */
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';

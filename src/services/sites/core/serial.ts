@@ -1,4 +1,4 @@
-/** The serial numbers by which Sites recognise their boxes (ADR 0099). */
+/** The serial numbers by which Sites recognise their boxes (ADR 0015). */
 import * as z from 'zod/mini';
 
 export const MAC_PATTERN = /^[0-9a-f:]{17}$/;

@@ -1,5 +1,5 @@
 /**
- * The orchestrator's side of update locks (ADR 0111). A step of an update that is otherwise due
+ * The orchestrator's side of update locks (ADR 0026). A step of an update that is otherwise due
  * closes the locks that cover it, and waits until their nodes confirm that no lease is left.
  *
  * Invariants:

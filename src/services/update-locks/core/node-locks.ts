@@ -1,5 +1,5 @@
 /**
- * The update locks of the programs on a node (ADR 0111). A lock is open until something waits to
+ * The update locks of the programs on a node (ADR 0026). A lock is open until something waits to
  * stop its program, or another member of its application. A closed lock grants no new lease.
  *
  * Invariants:

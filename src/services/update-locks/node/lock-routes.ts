@@ -1,5 +1,5 @@
 /**
- * A program's update lock, on its socket (ADR 0111):
+ * A program's update lock, on its socket (ADR 0026):
  *
  *   PUT /lock?ttl=30s&reason=payment   takes or renews the lease, or responds with 409
  *   DELETE /lock                       releases it

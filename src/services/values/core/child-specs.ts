@@ -1,5 +1,5 @@
 /**
- * Derives what each child is sent from a spec with a site table (ADR 0068). A site gets an ordinary
+ * Derives what each child is sent from a spec with a site table (ADR 0019). A site gets an ordinary
  * spec with its own values and secrets filled in, and a region gets the rows of its own sites.
  *
  * Invariants:

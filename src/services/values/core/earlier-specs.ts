@@ -1,4 +1,4 @@
-/** The values and secrets of sites that stay on an earlier version (ADR 0109). */
+/** The values and secrets of sites that stay on an earlier version (ADR 0026). */
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';

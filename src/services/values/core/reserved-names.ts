@@ -1,6 +1,6 @@
 /**
  * A site's name selects its values, secrets and backups, so a machine must not be free to choose it
- * (ADR 0068).
+ * (ADR 0019).
  *
  *  - values/names-need-tokens: A new site gets a name that selects values, secrets or backups only
  *    with a token that was created for that name.

@@ -1,5 +1,5 @@
 /**
- * The ValueSet resource: settings for all sites, or for the sites with certain labels (ADR 0068).
+ * The ValueSet resource: settings for all sites, or for the sites with certain labels (ADR 0019).
  */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../core/model/labels.ts';

@@ -1,4 +1,4 @@
-/** The column of a site table that holds the conversions of a per-site project (ADR 0072). */
+/** The column of a site table that holds the conversions of a per-site project (ADR 0023). */
 import { isEqual } from '../../../core/base/equal.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {

@@ -1,5 +1,5 @@
 /**
- * What a change of a Site, a ValueSet or a Secret does to the services that use it (ADR 0068).
+ * What a change of a Site, a ValueSet or a Secret does to the services that use it (ADR 0019).
  *
  * Invariants:
  *  - values/affected-sites-only: A change restarts instances, and sends messages, only at the sites

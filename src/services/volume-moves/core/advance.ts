@@ -1,5 +1,5 @@
 /**
- * Takes a move from one phase to the next (ADR 0093).
+ * Takes a move from one phase to the next (ADR 0032).
  *
  *  - moves/one-valid-copy: One log entry reassigns the volumes and activates the successors. No
  *    instance is placed at the target's copy before that entry, or at the source's copy after it.

@@ -1,4 +1,4 @@
-/** Carries out the moves in the log, one phase at a time (ADR 0093). */
+/** Carries out the moves in the log, one phase at a time (ADR 0032). */
 
 import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';

@@ -1,6 +1,6 @@
 /**
  * Serves the steps of moves on a node, and keeps a mark on disk for each copy whose fate the
- * coordinator has yet to announce (ADR 0093).
+ * coordinator has yet to announce (ADR 0032).
  *
  *  - moves/lock-outlives-restart: Once a source has confirmed its lock, nothing starts with its
  *    copy until the coordinator or an operator removes the lock.

@@ -121,7 +121,7 @@ export const ROLLOUT_REQUESTS = {
   },
 } satisfies RequestDefinitions<RolloutRequest>;
 
-/** The requests for single services whose host access the sender needs (ADR 0044). */
+/** The requests for single services whose host access the sender needs (ADR 0018). */
 export function findStartingRequests(
   state: OrchestratorState,
   request: RolloutRequest,

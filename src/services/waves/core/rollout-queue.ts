@@ -1,5 +1,5 @@
 /**
- * Chooses the rollouts that a tick checks (ADR 0133).
+ * Chooses the rollouts that a tick checks (ADR 0012).
  *
  * Invariant:
  *  - waves/bounded-tick: A tick begins no check once its budget is spent. Namespaces take turns

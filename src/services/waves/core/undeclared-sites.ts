@@ -1,5 +1,5 @@
 /**
- * Limits what a rollout stores about sites that only a child vouches for (ADR 0133).
+ * Limits what a rollout stores about sites that only a child vouches for (ADR 0021).
  *
  * Invariant:
  *  - waves/bounded-undeclared-paths: Each list in the progress of a rollout gains at most

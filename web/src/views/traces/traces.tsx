@@ -1,4 +1,4 @@
-/** The traces of requests, and the state of their export (ADR 0077). */
+/** The traces of requests, and the state of their export (ADR 0043). */
 import { describeSpan, formatOffset } from '../../../../src/features/telemetry/cli/span-texts.ts';
 import type { BufferList, BufferView } from '../../../../src/features/telemetry/core/schema.ts';
 import type { TraceView } from '../../../../src/features/telemetry/core/trace-views.ts';

@@ -1,5 +1,5 @@
 /**
- * Records when an instance wrote each part of its output (ADR 0034). The output does not pass
+ * Records when an instance wrote each part of its output (ADR 0043). The output does not pass
  * through this program, so it has no timestamps. Instead the index, `output.index`, gets a line
  * whenever this program sees that the output has grown:
  *

@@ -1,6 +1,6 @@
 /**
  * Artifacts through a root with three voters and a learner, a cluster and its node, with real
- * processes (ADR 0030).
+ * processes (ADR 0034).
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 /**
- * The child's side of a delta (ADR 0105). A patch is saved while it arrives, so that a transfer
+ * The child's side of a delta (ADR 0034). A patch is saved while it arrives, so that a transfer
  * resumes at the byte.
  */
 import { CodedError } from '../../../../core/model/errors.ts';

@@ -1,5 +1,5 @@
 /**
- * The parent's side of a delta (ADR 0105): encodes each segment once, and caches its patch.
+ * The parent's side of a delta (ADR 0034): encodes each segment once, and caches its patch.
  *
  *  - deltas/fair-encoding: One segment is encoded at a time, children take turns, and a child can
  *    have a blob encoded against only a few different lists of bases.

@@ -1,4 +1,4 @@
-/** Deltas between blob caches on real disks (ADR 0105). */
+/** Deltas between blob caches on real disks (ADR 0034). */
 import { createHash, randomBytes } from 'node:crypto';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

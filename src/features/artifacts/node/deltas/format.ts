@@ -1,5 +1,5 @@
 /**
- * The format of a delta (ADR 0105). A blob is divided into segments, and the response has one
+ * The format of a delta (ADR 0034). A blob is divided into segments, and the response has one
  * record for each. A record starts with its type:
  *
  *   wait    nothing follows. The parent is still fetching or encoding the segment

@@ -1,5 +1,5 @@
 /**
- * Where a store keeps its files (ADR 0091):
+ * Where a store keeps its files (ADR 0031):
  *
  *   SITE/APPLICATION/_records/ID.json          one for each complete copy
  *   SITE/APPLICATION/REPOSITORY/...            the files of the restic repository

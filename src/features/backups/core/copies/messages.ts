@@ -1,5 +1,5 @@
 /**
- * The requests that travel from a node to a store, and their replies (ADR 0091). Each is small and
+ * The requests that travel from a node to a store, and their replies (ADR 0031). Each is small and
  * may be repeated, so the orchestrators in between keep no state.
  */
 import * as z from 'zod/mini';

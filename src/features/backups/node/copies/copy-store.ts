@@ -53,7 +53,7 @@ export interface CopyStoreComponents
   extends StoreSpaceComponents,
     Pick<SweepRules, 'assertInCharge'> {
   readonly clock: Pick<Clock, 'elapsedMs' | 'nowMs'>;
-  /** Should have its first reading from the start of the process (ADR 0084). */
+  /** Should have its first reading from the start of the process (ADR 0013). */
   readonly history: ClockHistory;
   readonly onSweepFailed: (error: unknown) => void;
 }

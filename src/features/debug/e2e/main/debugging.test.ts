@@ -1,4 +1,4 @@
-/** `exec`, `cp`, `port-forward` and `top`, through a root and a cluster to a node (ADR 0033). */
+/** `exec`, `cp`, `port-forward` and `top`, through a root and a cluster to a node (ADR 0043). */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Applies, inside a formed cluster, the formation received from its nodes' home (ADR 0025). */
+/** Applies, inside a formed cluster, the formation received from its nodes' home (ADR 0048). */
 
 import { isEqual } from '../../../../core/base/equal.ts';
 import { removeFormerKey } from '../../../../core/orchestrator/children/child-requests.ts';

@@ -1,4 +1,4 @@
-/** The orchestrator of a formed cluster and the gossip of its members (ADR 0026). */
+/** The orchestrator of a formed cluster and the gossip of its members (ADR 0048). */
 import { beforeEach, expect, test } from 'vitest';
 import { TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
 import type { Formation } from '../formation.ts';

@@ -1,5 +1,5 @@
 /**
- * Gossip in a cluster that was formed from free nodes (ADR 0026). Sends each member the addresses
+ * Gossip in a cluster that was formed from free nodes (ADR 0048). Sends each member the addresses
  * of the others, and processes what this replica's node learns about them.
  *
  *  - gossip/close-needs-missed-heartbeat: Gossip alone never closes a session. Its verdict does so

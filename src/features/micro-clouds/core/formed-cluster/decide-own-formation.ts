@@ -1,7 +1,7 @@
 /**
  * In a formed cluster: decides how its orchestrator follows the formation. New voters come first,
  * and fetch the key of the certificate authority. Only then do former ones leave, so the log always
- * has a quorum, and the key is never lost (ADR 0025).
+ * has a quorum, and the key is never lost (ADR 0048).
  */
 import { limits } from '../../../../core/base/limits/limits.ts';
 import {

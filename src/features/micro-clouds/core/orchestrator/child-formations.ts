@@ -1,4 +1,4 @@
-/** The formation data that is sent to children, and the reports of formed clusters (ADR 0025). */
+/** The formation data that is sent to children, and the reports of formed clusters (ADR 0048). */
 
 import type { Observations } from '../../../../core/orchestrator/children/observations.ts';
 import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';

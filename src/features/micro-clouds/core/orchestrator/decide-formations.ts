@@ -1,6 +1,6 @@
 /**
  * Compares the clusters of each topology with what nodes and clusters report, and decides the next
- * steps (ADR 0025). It changes nothing. There is no script of steps: a new leader decides from the
+ * steps (ADR 0048). It changes nothing. There is no script of steps: a new leader decides from the
  * same state and the same reports.
  *
  *  - formation/idempotent-decisions: Deciding again on the result of all steps decides nothing.

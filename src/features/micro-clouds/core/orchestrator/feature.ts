@@ -17,7 +17,7 @@ export interface MicroCloudTypes {
   readonly cleanupStep: FormationCleanupStep;
   readonly effect: never;
   readonly init: {
-    /** Set for the founder of a cluster of free nodes (ADR 0025). */
+    /** Set for the founder of a cluster of free nodes (ADR 0048). */
     readonly formation?: Formation | undefined;
   };
 }

@@ -1,5 +1,5 @@
 /**
- * The records of clusters that were formed from free nodes, at the home of these nodes (ADR 0025).
+ * The records of clusters that were formed from free nodes, at the home of these nodes (ADR 0048).
  * They are stored in snapshots, so their fields keep their names.
  */
 

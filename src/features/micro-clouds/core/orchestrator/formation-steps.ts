@@ -1,4 +1,4 @@
-/** The leader's decisions about clusters that are formed from free nodes (ADR 0025). */
+/** The leader's decisions about clusters that are formed from free nodes (ADR 0048). */
 
 import type { ReplicaRole } from '../../../../core/model/views/replicas.ts';
 import type { Formation, FormationMember } from '../formation.ts';

@@ -1,5 +1,5 @@
 /**
- * The part of the replicated state with formed clusters, topologies and operations (ADR 0025).
+ * The part of the replicated state with formed clusters, topologies and operations (ADR 0048).
  * Records are replaced as a whole, so that the index of nodes stays true.
  *
  *  - formation/one-per-node: A node is a member of at most one formation, and of at most one

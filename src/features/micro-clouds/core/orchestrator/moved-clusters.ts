@@ -1,6 +1,6 @@
 /**
  * Clusters that move to another topology of the same request. They keep running, and their nodes
- * get other labels (ADR 0025).
+ * get other labels (ADR 0048).
  */
 
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';

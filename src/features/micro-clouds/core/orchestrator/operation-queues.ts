@@ -1,5 +1,5 @@
 /**
- * The queues in which operations on topologies wait (ADR 0025). Each has a token bucket, and limits
+ * The queues in which operations on topologies wait (ADR 0048). Each has a token bucket, and limits
  * how many operations run at once. A deletion waits for no queue, because it frees
  * nodes.
  */

@@ -1,4 +1,4 @@
-/** Plans an operation on a topology: which nodes it reserves for which clusters (ADR 0025). */
+/** Plans an operation on a topology: which nodes it reserves for which clusters (ADR 0048). */
 
 import { isEqual } from '../../../../core/base/equal.ts';
 import { ok, type Result, refused } from '../../../../core/base/result.ts';

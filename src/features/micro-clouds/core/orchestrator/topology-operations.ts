@@ -1,4 +1,4 @@
-/** Begins and ends the operations on topologies, and records their steps (ADR 0025). */
+/** Begins and ends the operations on topologies, and records their steps (ADR 0048). */
 
 import { must } from '../../../../core/base/assert.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';

@@ -1,6 +1,6 @@
 /**
  * The protocols of constellations (c12s, section 4.6): G1 to G4, with the corrections that
- * docs/adr/0027-session-types.md lists. Payloads are left out, because only the order is checked.
+ * docs/adr/0048-micro-clouds.md lists. Payloads are left out, because only the order is checked.
  */
 import { choice, loop, type Protocol, parallel } from './protocol.ts';
 

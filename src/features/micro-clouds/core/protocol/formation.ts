@@ -1,5 +1,5 @@
 /**
- * The messages that Tendril's processes exchange about one formation of a cluster (ADR 0025).
+ * The messages that Tendril's processes exchange about one formation of a cluster (ADR 0048).
  * `home` is the orchestrator that owns the nodes, and `cluster` is the one being formed. Initially,
  * the founder is the cluster.
  *

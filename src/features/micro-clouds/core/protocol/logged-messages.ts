@@ -1,4 +1,4 @@
-/** The formation messages that real processes write to their logs, and their check (ADR 0077). */
+/** The formation messages that real processes write to their logs, and their check (ADR 0043). */
 import * as z from 'zod/mini';
 import { unreachable } from '../../../../core/base/assert.ts';
 import { formationSchema as formation, formationReportSchema } from '../formation.ts';

@@ -1,4 +1,4 @@
-/** tasks/bounded-comparisons, tasks/bounded-starts, and what reports may store (ADR 0136). */
+/** tasks/bounded-comparisons, tasks/bounded-starts, and what reports may store (ADR 0012). */
 import { expect, onTestFinished, test } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
 import { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';

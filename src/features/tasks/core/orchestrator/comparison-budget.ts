@@ -1,6 +1,6 @@
 /**
  * Limits how often a round compares demands with children, because a namespace can have thousands
- * of distinct demands that no child meets (ADR 0136).
+ * of distinct demands that no child meets (ADR 0012).
  *
  * Invariant:
  *  - tasks/bounded-comparisons: A round examines no further demand of a namespace that has used

@@ -1,4 +1,4 @@
-/** The programs that a request about tasks may start, for the check of host access (ADR 0044). */
+/** The programs that a request about tasks may start, for the check of host access (ADR 0018). */
 import type { HostUser } from '../../../../core/access/host-access.ts';
 import { scopeOfName, scopeOfRun } from '../../../../core/access/scopes.ts';
 import type { Declaration } from '../../../../core/kinds/kind.ts';

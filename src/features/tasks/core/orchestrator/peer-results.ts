@@ -1,4 +1,4 @@
-/** Fits the results of tasks into the report that a replica attaches to its vote (ADR 0013). */
+/** Fits the results of tasks into the report that a replica attaches to its vote (ADR 0011). */
 import type { FeatureFields } from '../../../../core/model/messages/feature-fields.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { ByteBudget } from '../../../../core/orchestrator/feature.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides which parts wait for offline children, and for how long (ADR 0069). A part moves to
+ * Decides which parts wait for offline children, and for how long (ADR 0046). A part moves to
  * another child if a connected one can run it. Otherwise it waits until its `offlineDeadline`.
  */
 import { fits } from '../../../../core/capacity/vectors.ts';

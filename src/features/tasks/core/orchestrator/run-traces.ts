@@ -1,5 +1,5 @@
 /**
- * The spans of traced runs (ADR 0077). Runs have no events, so each keeps its own trace context,
+ * The spans of traced runs (ADR 0043). Runs have no events, so each keeps its own trace context,
  * and a lease passes it on to a cluster.
  */
 import type { TraceContext } from '../../../../core/model/trace.ts';

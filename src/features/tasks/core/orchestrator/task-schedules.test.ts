@@ -1,4 +1,4 @@
-/** A daily schedule under wrong clocks (ADR 0084). */
+/** A daily schedule under wrong clocks (ADR 0013). */
 import { expect, test } from 'vitest';
 import { ClockHistory } from '../../../../core/base/clock-history.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';

@@ -4,7 +4,7 @@
  *
  * Invariant:
  *  - tasks/bounded-starts: An entry starts at most `taskStarts` due tasks, and as many followers.
- *    The others stay due, and namespaces take turns (ADR 0136).
+ *    The others stay due, and namespaces take turns (ADR 0012).
  */
 
 import { namespaceOf } from '../../../../core/base/namespaces.ts';

@@ -1,4 +1,4 @@
-/** A Topology: regions with clusters that are formed from free nodes (ADR 0025). */
+/** A Topology: regions with clusters that are formed from free nodes (ADR 0048). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../../../core/model/labels.ts';
 import { resourceVectorSchema } from '../../../../../core/model/messages/resource-vector.ts';

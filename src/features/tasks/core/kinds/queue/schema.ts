@@ -1,4 +1,4 @@
-/** A Queue, in which tasks wait (ADR 0029). */
+/** A Queue, in which tasks wait (ADR 0046). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../../../core/model/labels.ts';
 import { metadataSchema } from '../../../../../core/model/names.ts';

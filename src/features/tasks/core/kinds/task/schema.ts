@@ -1,4 +1,4 @@
-/** A Task: a program that runs to completion, and the triggers that start it (ADR 0029). */
+/** A Task: a program that runs to completion, and the triggers that start it (ADR 0046). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../../../core/model/labels.ts';
 import { metadataSchema } from '../../../../../core/model/names.ts';
