@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 190874768d2a25ae44191a4e467518fb337b1544e2abbec9f5a0757a1a937144
+// e550a67910cd24a313268982683658f4d7088d3a208d874f7ef68e1c5d0a4040
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -23,6 +23,24 @@ export interface paths {
   "/v1/instances/{id}/metrics": {
     /** Returns an instance's response from `/metrics` on its port `metrics` */
     get: operations["getInstanceMetrics"];
+  };
+  "/v1/kinds": {
+    /**
+     * Lists all kinds
+     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
+     */
+    get: operations["listKinds"];
+  };
+  "/v1/kinds/{name}": {
+    /** Returns a kind */
+    get: operations["getKind"];
+    /**
+     * Creates or updates a kind
+     * @description A kind: the name and the JSON Schema of a custom kind of resource.
+     */
+    put: operations["putKind"];
+    /** Deletes a kind */
+    delete: operations["deleteKind"];
   };
   "/v1/namespaces": {
     /**
@@ -405,6 +423,29 @@ export interface paths {
     /** Deletes a service */
     delete: operations["deleteService"];
   };
+  "/v1/resources": {
+    /** Lists the custom kinds that the caller may see or use */
+    get: operations["listUsableKinds"];
+  };
+  "/v1/resources/{kind}": {
+    /**
+     * Lists the resources of a custom kind. Needs KIND.read
+     * @description With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.
+     */
+    get: operations["listCustomResources"];
+  };
+  "/v1/resources/{kind}/{name}": {
+    /** Returns a resource of a custom kind. Needs KIND.read */
+    get: operations["getCustomResource"];
+    /** Creates or updates a resource of a custom kind. Needs KIND.write */
+    put: operations["putCustomResource"];
+    /** Deletes a resource of a custom kind. Needs KIND.write */
+    delete: operations["deleteCustomResource"];
+  };
+  "/v1/resources/{kind}/{name}/status": {
+    /** Replaces the status of a resource of a custom kind. Needs KIND.status */
+    put: operations["putCustomStatus"];
+  };
   "/v1/services/{name}/scale": {
     /** Sets the number of instances (REPLICATE in edgeIO) */
     post: operations["scaleService"];
@@ -453,6 +494,38 @@ export interface paths {
     /** Returns the instance that DNS resolves to for a user with this address */
     get: operations["resolveService"];
   };
+  "/v1/site-settings": {
+    /** Lists the values and secrets of sites, each with its source and its sites */
+    get: operations["listSiteSettings"];
+  };
+  "/v1/configs/{name}/keys": {
+    /**
+     * Sets or removes single keys of a config
+     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeConfigKeys"];
+  };
+  "/v1/secrets/{name}/keys": {
+    /**
+     * Sets or removes single keys of a secret
+     * @description Changes keys of spec.data, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeSecretKeys"];
+  };
+  "/v1/valuesets/{name}/keys": {
+    /**
+     * Sets or removes single keys of a valueset
+     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeValueSetKeys"];
+  };
+  "/v1/sites/{name}/keys": {
+    /**
+     * Sets or removes single keys of a site
+     * @description Changes keys of spec.values, and keeps the rest of the resource, including concurrent changes. The checks, the query and the response are those of POST /v1/apply.
+     */
+    post: operations["changeSiteKeys"];
+  };
   "/v1/instances": {
     /**
      * Lists all instances, or the instances of one service
@@ -474,9 +547,16 @@ export interface paths {
   "/v1/instances/{id}/logs": {
     /**
      * Returns the output of an instance as text
-     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
+     * @description With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. grep, ignoreCase: only the lines that match, as for searchLogs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.
      */
     get: operations["getInstanceLogs"];
+  };
+  "/v1/logs": {
+    /**
+     * Searches the output of services, an application or an instance at all sites
+     * @description Name an application, an instance, or services separated by commas. grep: a regular expression in the syntax of RE2. sinceMs, untilMs: milliseconds since the Unix epoch, inclusive. runs: all includes ended instances, and is the default with grep, sinceMs or untilMs; previous selects the output from before the last restart or update. tail: the number of matching lines of each instance. limit: the number of lines in all, of which the newest are returned. withinMs: how long to wait for sites and nodes. The result is complete only if unanswered and gaps are empty and isTruncated is false.
+     */
+    get: operations["searchLogs"];
   };
   "/v1/rebalance": {
     /**
@@ -638,7 +718,7 @@ export interface paths {
   "/v1/watch": {
     /**
      * Sends the current state, then its changes, as server-sent events
-     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event.
+     * @description First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event. Resources of a custom kind are sent only if `kind` names it, as in `kind=PriceTag`.
      */
     get: operations["watch"];
   };
@@ -858,6 +938,13 @@ export interface paths {
      * @description Upgrades to a WebSocket; docs/how-to/debugging.md describes its messages. name: an instance, or a service.
      */
     get: operations["connectToInstance"];
+  };
+  "/v1/debug/{name}/exec-all": {
+    /**
+     * Runs a command in a service at all of its sites
+     * @description Upgrades to a WebSocket; docs/how-to/debugging.md describes its messages. name: an instance, or a service.
+     */
+    get: operations["execAtSites"];
   };
   "/v1/top": {
     /** Measures the CPU and memory usage of nodes and instances */
@@ -4261,6 +4348,22 @@ export interface components {
         load?: number;
       };
     };
+    CustomResource: {
+      name: string;
+      labels: {
+        [key: string]: string;
+      };
+      createdAtMs: number;
+      updatedAtMs: number;
+      generation: number;
+      observedGeneration: number | null;
+      status: {
+        [key: string]: unknown;
+      } | null;
+      spec: {
+        [key: string]: unknown;
+      };
+    };
     EventView: {
       sequence: number;
       atMs: number;
@@ -4432,7 +4535,7 @@ export interface components {
       kind: string;
       name: string;
       effect: "created" | "changed" | "unchanged" | "refused";
-      error?: components["schemas"]["Shared_296228e6"];
+      error?: components["schemas"]["Shared_db134355"];
       before?: {
         labels: {
           [key: string]: string;
@@ -4495,7 +4598,7 @@ export interface components {
       }[];
     };
     Error: {
-      error: components["schemas"]["Shared_296228e6"];
+      error: components["schemas"]["Shared_db134355"];
     };
     CaResponse: {
       caPem: string;
@@ -4602,7 +4705,7 @@ export interface components {
       ulimits?: string[];
       priority?: boolean;
     };
-    Shared_20c0b2be: {
+    Shared_cc7f6ffa: {
       quota?: {
         /** @description an amount of CPU such as 4 or 500m */
         cpu?: number;
@@ -4613,6 +4716,9 @@ export interface components {
         instances?: number;
         tasks?: number;
         nodes?: number;
+        kinds?: {
+          [key: string]: number;
+        };
       };
       rateLimit?: {
         requestsPerSecond: number;
@@ -4628,7 +4734,7 @@ export interface components {
         imageKeys?: string[];
       };
     };
-    Shared_9dae93f1: {
+    Shared_cd643336: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4639,7 +4745,10 @@ export interface components {
       use: {
         [key: string]: number;
       };
-      spec: components["schemas"]["Shared_20c0b2be"];
+      kindUse?: {
+        [key: string]: number;
+      };
+      spec: components["schemas"]["Shared_cc7f6ffa"];
     };
     Shared_12891d77: {
       name: string;
@@ -5145,7 +5254,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_c2c7255d: {
+    Shared_55d2b056: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5266,6 +5375,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5311,7 +5422,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_634674b6: {
+    Shared_c0ca9f27: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5433,6 +5544,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5497,7 +5610,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_8e7ef619: {
+    Shared_7078f9d2: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5699,6 +5812,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5744,7 +5859,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_f04160f1: {
+    Shared_fb87d05c: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5868,6 +5983,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -5913,7 +6030,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_36b8ac96: {
+    Shared_bfa29b0f: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6035,6 +6152,8 @@ export interface components {
       outputs: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6080,7 +6199,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_65fcf932: {
+    Shared_197855b0: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6092,7 +6211,7 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_c2c7255d"] | components["schemas"]["Shared_634674b6"] | components["schemas"]["Shared_8e7ef619"] | components["schemas"]["Shared_f04160f1"] | components["schemas"]["Shared_36b8ac96"];
+      spec: components["schemas"]["Shared_55d2b056"] | components["schemas"]["Shared_c0ca9f27"] | components["schemas"]["Shared_7078f9d2"] | components["schemas"]["Shared_fb87d05c"] | components["schemas"]["Shared_bfa29b0f"];
     };
     Shared_fb3006db: {
       /** @default [] */
@@ -6131,7 +6250,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_beb90f52: {
+    Shared_1051ed14: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6239,10 +6358,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6282,7 +6402,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_6d8c88a7: {
+    Shared_f8e569d9: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6391,10 +6511,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6434,7 +6555,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_928dbe72: {
+    Shared_746a40a6: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6623,10 +6744,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6666,7 +6788,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_99064037: {
+    Shared_8a62b9cb: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6777,10 +6899,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6820,7 +6943,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_aa844836: {
+    Shared_8babcfac: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6929,10 +7052,11 @@ export interface components {
         object: string;
         path: string;
       }[];
-      /** @default [] */
       outputs?: {
         path: string;
         object: string;
+        /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+        ttl?: number | string;
       }[];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       timeout?: number;
@@ -6972,7 +7096,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_095c1fc8: {
+    Shared_b56cb1b8: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6984,7 +7108,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_beb90f52"] | components["schemas"]["Shared_6d8c88a7"] | components["schemas"]["Shared_928dbe72"] | components["schemas"]["Shared_99064037"] | components["schemas"]["Shared_aa844836"];
+      spec: components["schemas"]["Shared_1051ed14"] | components["schemas"]["Shared_f8e569d9"] | components["schemas"]["Shared_746a40a6"] | components["schemas"]["Shared_8a62b9cb"] | components["schemas"]["Shared_8babcfac"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -7345,6 +7469,27 @@ export interface components {
     Shared_5f1e5db3: {
       bits: number;
       cells: components["schemas"]["Shared_06177a68"][];
+    };
+    Shared_bbba17e0: {
+      items: components["schemas"]["ApplyResult"][];
+      preview?: {
+        effects: {
+          service: string;
+          action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
+          sites: string[];
+        }[];
+        harms: {
+          field: string;
+          message: string;
+        }[];
+        basis: string;
+      };
+      services?: {
+        name: string;
+        version: number;
+        revisedAtMs: number;
+        isRevised: boolean;
+      }[];
     };
     Shared_f220e13e: {
       id: string;
@@ -9184,18 +9329,18 @@ export interface components {
       keep: number;
       sizeBytes: number;
     };
-    Shared_da58d046: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_f2a1a967: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_f15906d7: {
+    Shared_45647bdf: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
       taken?: components["schemas"]["Shared_262f79be"];
       warnings: string[];
-      error?: components["schemas"]["Shared_da58d046"];
+      error?: components["schemas"]["Shared_f2a1a967"];
     };
     Shared_6e074147: {
       kind: "Application" | "Service";
@@ -9460,8 +9605,8 @@ export interface components {
         };
       }[];
     };
-    Shared_296228e6: {
-      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
+    Shared_db134355: {
+      code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "key_revoked" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "needs_consent" | "changed_since_preview" | "would_lose_data" | "would_stop_services" | "conflict" | "schema_conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_allowance_used" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       message: string;
       hint: string;
       details: {
@@ -9583,6 +9728,142 @@ export interface operations {
       };
     };
   };
+  listKinds: {
+    parameters: {
+      query?: {
+        namespace?: string;
+        brief?: "true";
+        limit?: number;
+        after?: string;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              labels: {
+                [key: string]: string;
+              };
+              createdAtMs: number;
+              updatedAtMs: number;
+              spec: {
+                plural?: string;
+                schema: {
+                  [key: string]: unknown;
+                };
+              };
+            }[];
+            next?: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  getKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            name: string;
+            labels: {
+              [key: string]: string;
+            };
+            createdAtMs: number;
+            updatedAtMs: number;
+            spec: {
+              plural?: string;
+              schema: {
+                [key: string]: unknown;
+              };
+            };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          apiVersion: "tendril/v1";
+          kind: "Kind";
+          metadata: {
+            name: string;
+            /** @default {} */
+            labels?: {
+              [key: string]: string;
+            };
+          };
+          spec: {
+            plural?: string;
+            schema: {
+              [key: string]: unknown;
+            };
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  deleteKind: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   listNamespaces: {
     parameters: {
       query?: {
@@ -9598,7 +9879,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_9dae93f1"][];
+            items: components["schemas"]["Shared_cd643336"][];
             next?: string;
           };
         };
@@ -9621,7 +9902,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_9dae93f1"];
+          "application/json": components["schemas"]["Shared_cd643336"];
         };
       };
       default: {
@@ -9663,6 +9944,9 @@ export interface operations {
               instances?: number;
               tasks?: number;
               nodes?: number;
+              kinds?: {
+                [key: string]: number;
+              };
             };
             rateLimit?: {
               requestsPerSecond: number;
@@ -10090,7 +10374,7 @@ export interface operations {
             };
           };
           spec: {
-            permissions: ("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read")[];
+            permissions: (("services.read" | "services.write" | "tasks.read" | "tasks.write" | "objects.read" | "objects.write" | "configs.read" | "configs.write" | "secrets.read" | "secrets.write" | "topologies.read" | "topologies.write" | "logs.read" | "instances.exec" | "host.mounts" | "host.network" | "host.capabilities" | "host.devices" | "host.user" | "host.unisolated" | "host.actions" | "host.privileged" | "host.kernel" | "nodes.read" | "nodes.write" | "nodes.shell" | "system.read" | "system.write" | "system.logs" | "namespaces.write" | "users.read" | "users.write" | "audit.read") | string)[];
           };
         };
       };
@@ -11404,7 +11688,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_65fcf932"][];
+            items: components["schemas"]["Shared_197855b0"][];
             next?: string;
           };
         };
@@ -11427,7 +11711,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_65fcf932"];
+          "application/json": components["schemas"]["Shared_197855b0"];
         };
       };
       default: {
@@ -11447,7 +11731,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_095c1fc8"];
+        "application/json": components["schemas"]["Shared_b56cb1b8"];
       };
     };
     responses: {
@@ -12190,7 +12474,7 @@ export interface operations {
               };
             } | "none";
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_095c1fc8"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_b56cb1b8"] | components["schemas"]["ServiceInput"])[];
             source?: {
               revision?: 2;
               project: string;
@@ -12379,6 +12663,181 @@ export interface operations {
       };
     };
     requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  listUsableKinds: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              plural: string;
+            }[];
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  listCustomResources: {
+    parameters: {
+      query?: {
+        namespace?: string;
+        brief?: "true";
+        limit?: number;
+        after?: string;
+      };
+      path: {
+        kind: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: components["schemas"]["CustomResource"][];
+            next?: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  getCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["CustomResource"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          apiVersion: "tendril/v1";
+          kind: string;
+          metadata: {
+            /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+            name: string;
+            namespace?: string;
+            /** @default {} */
+            labels?: {
+              [key: string]: string;
+            };
+          };
+          /** @default {} */
+          spec?: {
+            [key: string]: unknown;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  deleteCustomResource: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  putCustomStatus: {
+    parameters: {
+      query?: never;
+      path: {
+        kind: string;
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          observedGeneration: number;
+          createdAtMs?: number;
+          status: {
+            [key: string]: unknown;
+          };
+        };
+      };
+    };
     responses: {
       200: {
         content: {
@@ -12977,6 +13436,180 @@ export interface operations {
       };
     };
   };
+  listSiteSettings: {
+    parameters: {
+      query?: {
+        site?: string;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            items: {
+              name: string;
+              source: string;
+              sites: string;
+              at: string[];
+              value?: string;
+              keys?: string[];
+              application?: string;
+            }[];
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeConfigKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeSecretKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeValueSetKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  changeSiteKeys: {
+    parameters: {
+      query?: {
+        dryRun?: "true" | "false";
+        basis?: string;
+      };
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          keys: {
+            [key: string]: string | null;
+          };
+          create?: {
+            [key: string]: string;
+          };
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Shared_bbba17e0"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   listInstances: {
     parameters: {
       query?: {
@@ -13063,6 +13696,8 @@ export interface operations {
         sinceMs?: number;
         timestamps?: "true" | "false";
         previous?: "true" | "false";
+        grep?: string;
+        ignoreCase?: "true" | "false";
         node?: string;
       };
       path: {
@@ -13074,6 +13709,57 @@ export interface operations {
       200: {
         content: {
           "text/plain": string;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  searchLogs: {
+    parameters: {
+      query?: {
+        service?: string;
+        application?: string;
+        instance?: string;
+        runs?: "current" | "all" | "previous";
+        grep?: string;
+        ignoreCase?: "true" | "false";
+        sinceMs?: number;
+        untilMs?: number;
+        tail?: number;
+        limit?: number;
+        withinMs?: number;
+      };
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            lines: {
+              atMs: number;
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+              text: string;
+            }[];
+            isTruncated: boolean;
+            unanswered: {
+              name: string;
+              reason: string;
+            }[];
+            gaps: {
+              site: string;
+              node: string;
+              service: string;
+              instance: string;
+            }[];
+          };
         };
       };
       default: {
@@ -14012,6 +14698,22 @@ export interface operations {
               problem?: "missing" | "loss-accepted" | "unknown";
               sizeBytes?: number;
               application?: string;
+              policy?: {
+                schedules: {
+                  snapshot: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                  verify: {
+                    cron: string;
+                    timeZone: string;
+                  }[];
+                };
+                keep: number;
+                copyTo: string[];
+                isDefault: boolean;
+                restoreMaxAgeMs?: number;
+              };
               protection?: {
                 state: "unprotected" | "pending" | "backed-up" | "none" | "cache";
                 reason?: string;
@@ -14180,7 +14882,10 @@ export interface operations {
       query?: {
         limit?: number;
         after?: number;
+        before?: number;
         withinMs?: number;
+        sinceMs?: number;
+        untilMs?: number;
         user?: string;
         action?: string;
         subject?: string;
@@ -14634,6 +15339,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -14659,6 +15366,8 @@ export interface operations {
             bytes: number;
             ifVersion?: number;
             sharedWith?: string[];
+            /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+            ttl?: number | string;
           }[];
         };
       };
@@ -14716,6 +15425,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14728,7 +15439,9 @@ export interface operations {
   };
   getObjectAsChild: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         key: string;
       };
@@ -14745,6 +15458,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14911,6 +15626,8 @@ export interface operations {
               updatedAtMs: number;
               sharedWith?: string[];
               readAtMs?: number;
+              ttlMs?: number;
+              expiresInMs?: number;
             }[];
           };
         };
@@ -14924,7 +15641,9 @@ export interface operations {
   };
   getInstanceObject: {
     parameters: {
-      query?: never;
+      query?: {
+        expires?: "true";
+      };
       path: {
         id: string;
         key: string;
@@ -14942,6 +15661,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -14966,6 +15687,8 @@ export interface operations {
           sha256: string;
           bytes: number;
           ifVersion?: number;
+          /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+          ttl?: number | string;
         };
       };
     };
@@ -14980,6 +15703,8 @@ export interface operations {
             updatedAtMs: number;
             sharedWith?: string[];
             readAtMs?: number;
+            ttlMs?: number;
+            expiresInMs?: number;
           };
         };
       };
@@ -15358,6 +16083,32 @@ export interface operations {
       query?: {
         port?: string;
         dryRun?: "true" | "false";
+      };
+      path: {
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "*/*": string;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  execAtSites: {
+    parameters: {
+      query: {
+        command: string[];
+        selector?: string;
+        parallel?: number;
+        timeoutMs?: number;
       };
       path: {
         name: string;
@@ -16353,10 +17104,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16488,10 +17240,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16703,10 +17456,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16840,10 +17594,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -16975,10 +17730,11 @@ export interface operations {
                 object: string;
                 path: string;
               }[];
-              /** @default [] */
               outputs?: {
                 path: string;
                 object: string;
+                /** @description a duration from 1s to 3650d, such as 90s, 12h or 30d */
+                ttl?: number | string;
               }[];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               timeout?: number;
@@ -18077,10 +18833,10 @@ export interface operations {
                       object: string;
                       path: string;
                     }[];
-                    /** @default [] */
                     outputs?: {
                       path: string;
                       object: string;
+                      ttl?: number | string;
                     }[];
                     timeout?: number;
                     offlineDeadline?: number;
@@ -18888,7 +19644,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {
@@ -18938,7 +19694,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {
@@ -18968,7 +19724,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_f15906d7"];
+          "application/json": components["schemas"]["Shared_45647bdf"];
         };
       };
       default: {
@@ -19370,27 +20126,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": {
-            items: components["schemas"]["ApplyResult"][];
-            preview?: {
-              effects: {
-                service: string;
-                action: "stop" | "start" | "restart" | "signal" | "rewrite" | "stay";
-                sites: string[];
-              }[];
-              harms: {
-                field: string;
-                message: string;
-              }[];
-              basis: string;
-            };
-            services?: {
-              name: string;
-              version: number;
-              revisedAtMs: number;
-              isRevised: boolean;
-            }[];
-          };
+          "application/json": components["schemas"]["Shared_bbba17e0"];
         };
       };
       default: {

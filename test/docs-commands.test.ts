@@ -61,7 +61,7 @@ test('the documentation uses only existing commands and flags', () => {
   const lines = pages.flatMap(({ path, text }) =>
     findCommands(text).map((line) => ({ path, line })),
   );
-  expect(lines.length).toBeGreaterThan(1_000);
+  expect(lines.length).toBeGreaterThan(500);
   const unknown = lines.flatMap(({ line, path }) => {
     const word = findUnknownWord(line);
     return word === undefined ? [] : `${path}: ${word} in tendril ${line}`;

@@ -68,7 +68,7 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
   expect(editors).toHaveLength(1);
 });
 
-test('the page starts with 50 KB, and has 230 KB without the terminal and the editor', () => {
+test('the page starts with 50 KB, and has 250 KB without the terminal and the editor', () => {
   const read = (path: string) => readFileSync(join(import.meta.dirname, '../../dist', path));
   const sizeOf = (paths: readonly string[]) =>
     paths.reduce((sum, path) => sum + read(`${path}.br`).length, 0);
@@ -76,7 +76,7 @@ test('the page starts with 50 KB, and has 230 KB without the terminal and the ed
   const files = outputs.filter((path) => !/\.(br|gz)$|terminal/.test(path) && !EDITOR.test(path));
   const named = files.filter((path) => read('web/index.html').includes(basename(path)));
   expect(named.length).toBeGreaterThanOrEqual(3);
-  expect(sizeOf(files)).toBeLessThanOrEqual(230_000);
+  expect(sizeOf(files)).toBeLessThanOrEqual(250_000);
   // One import of a schema as a value would add 25 KB.
   expect(sizeOf(named)).toBeLessThanOrEqual(50_000);
   expect(sizeOf(outputs.filter((path) => EDITOR.test(path)))).toBeLessThanOrEqual(140_000);

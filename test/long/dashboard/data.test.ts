@@ -180,7 +180,7 @@ test('a dead box is replaced, with a reload at each step', async () => {
   await act('Restore the latest backup');
   await untilShown('Restored shop on ulm from snapshot');
   await page.reload();
-  await untilShown('ulm is healthy, and no data is missing');
+  await untilShown('ulm is healthy');
   expect(await readSales()).toEqual(['apple', 'bread', 'cheese']);
 });
 

@@ -19,6 +19,11 @@ import { succeeds } from '../../rig/image-site.ts';
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const BOUND_MS = 120_000;
+const ULM = {
+  kind: 'Site',
+  metadata: { name: 'ulm', labels: { tier: 'big' } },
+  spec: { region: 'south' },
+};
 
 let fleet: Deployment;
 let browser: TestBrowser;
@@ -32,15 +37,11 @@ beforeAll(async () => {
     fleet.addOrchestrator('graz', 'south', true),
     fleet.addOrchestrator('ulm', 'south', true),
   ]);
-  await apply(
-    { kind: 'Site', metadata: { name: 'ulm', labels: { tier: 'big' } }, spec: { region: 'south' } },
-    till('one'),
-    {
-      kind: 'Task',
-      metadata: { name: 'greet' },
-      spec: { runtime: 'process', command: ['printenv', 'WHO'], parameters: { WHO: null } },
-    },
-  );
+  await apply(ULM, till('one'), {
+    kind: 'Task',
+    metadata: { name: 'greet' },
+    spec: { runtime: 'process', command: ['printenv', 'WHO'], parameters: { WHO: null } },
+  });
   await apply(till('two'));
   page = await browser.open(await fleet.target('root'));
   page.setDefaultTimeout(BOUND_MS);
@@ -79,6 +80,8 @@ test('each shop answers once, under its own name', async () => {
   expect([exitCode, stderr]).toEqual([0, '3 succeeded, 0 failed, 0 offline\n']);
   expect((await exec('-l tier=big', 'echo $SHOP')).stdout).toBe('south/ulm | ulm\n');
   expect(await exec('-l tier=none', 'true')).toMatchObject({ exitCode: 3 });
+  expect(await exec('--selector=', 'true')).toMatchObject({ exitCode: 2, stdout: '' });
+  expect(await exec('--all-sites', 'head -c 100000 /dev/zero')).toMatchObject({ exitCode: 0 });
   expect(await exec('--all-sites -i', 'true')).toMatchObject({ exitCode: 2 });
 });
 
@@ -100,6 +103,25 @@ test('debug/every-site-accounted: --parallel 1 takes turns, and failures are nam
   await fleet.until('the command that timed out is killed', left, BOUND_MS);
 });
 
+test('a shop that lacks a value for the service is named', async () => {
+  const { spec } = till('one');
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a template of Tendril
+  const scale = {
+    kind: 'Service',
+    metadata: { name: 'scale' },
+    spec: { ...spec, env: { ID: '${site.values.ID}' } },
+  };
+  const ulm = { ...ULM, spec: { ...ULM.spec, values: { ID: '7' } } };
+  const resources = [ulm, scale].map((one) => ({ apiVersion: 'tendril/v1', ...one }));
+  await fleet.api('root').transport.json('POST', '/v1/apply', { body: { resources } });
+  await fleet.running('ulm', 'scale', 1);
+  const words = ['--context', 'root', 'exec', 'scale', '--all-sites', '--', 'printenv', 'ID'];
+  const ask = () => fleet.cli(...words).then((run) => run.stdout.includes('| 7') && run);
+  const { exitCode, stderr } = await fleet.until('ulm answers', ask, BOUND_MS);
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/jena: .*\n.*south\/graz: /)]);
+  await succeeds(fleet.cli('--context', 'root', 'delete', 'service', 'scale', '--yes'));
+});
+
 test('the browser searches the logs of an earlier release at all shops', async () => {
   await goTo(page, '#/services/till');
   const dialog = await openDialog(page, 'Search logs');
@@ -116,10 +138,10 @@ test('a typed manifest survives Escape, Back, a reload and an expired session', 
   const typed = 'kind: Config # half written';
   await goTo(page, '#/services');
   await pasteManifest(await openDialog(page, 'Apply a file'), typed);
-  const expire = async () => {
+  const expire = async (token?: string) => {
     await page.evaluate(() => sessionStorage.setItem('tendril-token', 'expired'));
     await page.reload();
-    await signIn(page, (await fleet.target('root')).token);
+    await signIn(page, token ?? (await fleet.target('root')).token);
   };
   const leave = async () => {
     await page.goBack();
@@ -136,8 +158,14 @@ test('a typed manifest survives Escape, Back, a reload and an expired session', 
   }
   await pressButton(page.getByRole('dialog'), 'Discard changes');
   await page.reload();
-  expect(await readManifest(await openDialog(page, 'Apply a file'))).not.toContain(typed);
-  await page.keyboard.press('Escape');
+  const dialog = await openDialog(page, 'Apply a file');
+  expect(await readManifest(dialog)).not.toContain(typed);
+
+  // Whoever signs in next with other rights must not see it.
+  await pasteManifest(dialog, typed);
+  await expire(await fleet.token('root', 'viewer'));
+  expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain('half written');
+  await expire();
 });
 
 test('a name that the orchestrator would refuse gets no commands', async () => {
@@ -181,7 +209,6 @@ test('an offline shop is named, also on a phone', async () => {
   await rowsWith(page, 'results', 'south/ulm', 'succeeded', 'open in ulm').waitFor();
   await rowsWith(page, 'results', 'south/graz', 'offline').waitFor();
   expect(await findSidewaysOverflow(page)).toEqual([]);
-  if (process.env.SHOT) await page.screenshot({ path: process.env.SHOT });
   await page.keyboard.press('Escape');
 });
 

@@ -1,9 +1,11 @@
 /**
  * Keeps what the user has typed into a form until it is submitted, across closed dialogs, reloads
- * and expired sessions. Like the token, a draft stays in its tab and is erased on signing out.
+ * and expired sessions. Like the token, a draft stays in its tab. It is erased on signing out,
+ * and when someone else signs in, because it may contain a secret.
  */
 import { type Signal, useSignal, useSignalEffect } from '@preact/signals';
 import { useRef } from 'preact/hooks';
+import type { Whoami } from '../../../src/core/model/views/whoami.ts';
 import { clusterPath } from './router.ts';
 
 const PREFIX = 'tendril-draft';
@@ -24,6 +26,14 @@ export function useDraft<Value>(name: string, initial: Value): [Signal<Value>, (
     }
   });
   return [draft, forget];
+}
+
+/** Tokens without a user count as the same person if they have the same roles. */
+export function claimDrafts({ name, roles, token, user }: Whoami): void {
+  const key = JSON.stringify([PREFIX, clusterPath.peek()]);
+  const owner = JSON.stringify([user ?? (token ? '' : name), roles]);
+  if ((sessionStorage.getItem(key) ?? owner) !== owner) eraseDrafts();
+  sessionStorage.setItem(key, owner);
 }
 
 export function eraseDrafts(): void {

@@ -23,6 +23,7 @@ import { EventParser } from '../api/server-sent-events.ts';
 import { credential } from '../api/session.ts';
 import { poll } from '../api/use-polling.ts';
 import { isChosen } from './namespace.ts';
+import { claimDrafts } from './draft.ts';
 import { clusterPath } from './router.ts';
 import { readUser, user } from './user.ts';
 
@@ -157,6 +158,7 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
         if (event !== 'synced') continue;
         const present = await asked;
         if (!signal.aborted) user.value = present;
+        if (!signal.aborted && present) claimDrafts(present);
         isSynced = true;
         draw();
       }

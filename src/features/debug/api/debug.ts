@@ -114,6 +114,8 @@ export function execAllRoute(api: Api, context: RouteContext, openRelay: OpenDeb
       backend.require('instances.exec', { namespace: namespaceOfTarget(params.name), level: 0 });
       const selector = query.selector === undefined ? null : parseSelector(query.selector);
       if (selector?.ok === false) throw invalid('selector', selector.error);
+      if (selector?.value.length === 0)
+        throw invalid('selector', 'is empty; omit it for all sites');
       const action = { type: 'exec', command: query.command, hasInput: false } as const;
       await (await openRelay()).serveSites(
         request.raw,

@@ -12,7 +12,7 @@ import {
   hasSucceeded,
   lostResult,
   type SiteEvent,
-  type SiteResult,
+  type SiteExit,
   summariseResults,
 } from '../core/site-events.ts';
 import { debugPathOf } from './debug-client.ts';
@@ -25,7 +25,7 @@ export async function execAtSites(
 ): Promise<void> {
   const path = await debugPathOf(transport, name, 'exec-all', query);
   const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
-  const results = new Map<string, SiteResult>();
+  const results = new Map<string, SiteExit>();
   let sites: readonly string[] = [];
   let printer = new LogPrinter(shell);
   const show = async (event: SiteEvent) => {

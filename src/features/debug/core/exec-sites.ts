@@ -1,10 +1,11 @@
 /** Finds the sites for a command that runs at all of them (site-events.ts). */
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { matches, type Selector } from '../../../core/model/selector.ts';
-import { joinSitePath } from '../../../core/model/sites/site-path.ts';
+import { joinSitePath, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { declaredSite } from '../../../services/sites/core/declared-sites.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import type { DebugCandidates } from './debug-targets.ts';
 
 export interface ExecSite {
@@ -14,7 +15,10 @@ export interface ExecSite {
   readonly isOnline: boolean;
 }
 
-/** The sites that have one of the instances, and whose declared labels match. */
+/**
+ * The sites that have one of the instances or should have one, and whose declared labels match. The
+ * command fails where the service does not run, so that the site is named.
+ */
 export function findExecSites(
   context: ViewContext,
   { instances }: Pick<DebugCandidates, 'instances'>,
@@ -23,17 +27,22 @@ export function findExecSites(
   const { observations, state } = context;
   const index = context.local(SiteIndex);
   const found = new Map<string, boolean>();
-  for (const { child, leaving, service } of instances) {
-    if (child === null || leaving !== null) continue;
-    if (state.children.get(child)?.record.kind !== 'cluster') {
-      found.set('', found.get('') || observations.hasSession(child));
-      continue;
-    }
-    const paths = findBelow(index, child, service);
-    for (const path of paths.length > 0 ? paths : [child]) {
-      const isReached = path === child || index.statusOf(path)?.contact === 'online';
-      found.set(path, isReached && observations.hasSession(child));
-    }
+  const addBelow = (path: string) => {
+    const [child, below] = splitSitePath(path);
+    const isReached = below === '' || index.statusOf(path)?.contact === 'online';
+    found.set(path, isReached && observations.hasSession(child));
+  };
+  for (const { child, leaving, place, service } of instances) {
+    const host = child ?? place;
+    if (host === undefined || leaving !== null) continue;
+    if (state.children.get(host)?.record.kind === 'cluster')
+      for (const path of findBelow(index, host, service)) addBelow(path);
+    else found.set('', found.get('') || child === null || observations.hasSession(host));
+  }
+  for (const key of new Set(instances.map(({ service }) => service))) {
+    const service = state.services.get(key);
+    for (const [path] of service ? findSkippedSites(state, service) : [])
+      if (path.includes('/')) addBelow(path);
   }
   return [...found]
     .map(([path, isOnline]) => ({ path, name: path || state.name, isOnline }))
@@ -44,7 +53,7 @@ export function findExecSites(
 /** A site whose report omits some of its services counts, so that it is not skipped silently. */
 function findBelow(index: SiteIndex, child: string, key: string): string[] {
   const { level, name } = splitServiceKey(key);
-  return [...index.statusesOf(child)].flatMap(([below, { overview }]) => {
+  const paths = [...index.statusesOf(child)].flatMap(([below, { overview }]) => {
     const { counts, services } = overview;
     const path = joinSitePath(child, below);
     const levelThere = level + path.split('/').length;
@@ -53,4 +62,5 @@ function findBelow(index: SiteIndex, child: string, key: string): string[] {
       services.some((one) => one.name === name && one.level === levelThere && one.wanted > 0);
     return counts.nodes > 0 && mayRun ? path : [];
   });
+  return paths.length > 0 ? paths : [child];
 }

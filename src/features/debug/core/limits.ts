@@ -2,7 +2,7 @@
 export const debugLimits = {
   /** Nodes that an orchestrator queries concurrently for `top`. Protects its other streams. */
   topNodesAtOnce: 64,
-  /** Sites at which one `exec` runs concurrently, by default. Protects the orchestrator's memory. */
+  /** Sites at which one `exec` runs at once, by default. Protects the orchestrator's memory. */
   execSitesAtOnce: 100,
   /** The highest `--parallel` of `exec`. Protects the orchestrator's memory. */
   execSitesAtOnceMax: 1_000,

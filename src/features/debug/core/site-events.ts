@@ -6,7 +6,7 @@
  *    result. A client therefore knows which results a broken connection has cost.
  */
 
-export type SiteResult =
+export type SiteExit =
   | { readonly type: 'exited'; readonly site: string; readonly exitCode: number }
   /** The command has not started at an offline site. After a failure, it may have. */
   | { readonly type: 'offline' | 'failed'; readonly site: string; readonly problem: string };
@@ -14,22 +14,22 @@ export type SiteResult =
 export type SiteEvent =
   | { readonly type: 'sites'; readonly sites: readonly string[] }
   | { readonly type: 'output' | 'errors'; readonly site: string; readonly line: string }
-  | SiteResult;
+  | SiteExit;
 
-export function hasSucceeded(result: SiteResult): boolean {
+export function hasSucceeded(result: SiteExit): boolean {
   return result.type === 'exited' && result.exitCode === 0;
 }
 
-export function describeResult(result: SiteResult): string {
+export function describeResult(result: SiteExit): string {
   return result.type === 'exited' ? `exit code ${result.exitCode}` : result.problem;
 }
 
 /** The result of a site that had none when the client's connection ended. */
-export function lostResult(site: string): SiteResult {
+export function lostResult(site: string): SiteExit {
   return { type: 'failed', site, problem: 'the connection was lost; the command may have run' };
 }
 
-export function summariseResults(results: readonly SiteResult[]): string {
+export function summariseResults(results: readonly SiteExit[]): string {
   const succeeded = results.filter(hasSucceeded).length;
   const offline = results.filter(({ type }) => type === 'offline').length;
   const failed = results.length - succeeded - offline;

@@ -4,8 +4,12 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ExecSite } from '../core/exec-sites.ts';
-import type { SiteEvent, SiteResult } from '../core/site-events.ts';
+import type { SiteEvent, SiteExit } from '../core/site-events.ts';
 import { parseFrame, readFrames, sendHeartbeat } from '../formats/debug-frames.ts';
+
+/** JSON takes up to six bytes for a character, and an event has to fit into one frame. */
+const LINE_LENGTH = Math.floor(limits.debugFrameBytes / 8);
+const LINE_PIECE = new RegExp(`.{1,${LINE_LENGTH}}`, 'gsu');
 
 export interface SiteCommandComponents {
   readonly clock: Clock;
@@ -38,7 +42,7 @@ async function runAtSite(
   { clock, open, send }: SiteCommandComponents,
   { isOnline, name: site, path }: ExecSite,
   { signal, timeoutMs }: SiteCommandInit,
-): Promise<SiteResult> {
+): Promise<SiteExit> {
   if (!isOnline) return { type: 'offline', site, problem: 'offline' };
   const lines = { output: new LineSplitter(), errors: new LineSplitter() };
   const sendLines = async (type: keyof typeof lines, bytes?: Buffer) => {
@@ -94,8 +98,8 @@ class LineSplitter {
   take(bytes: Buffer | undefined): string[] {
     const lines = (this.#rest + this.#decoder.decode(bytes, { stream: !!bytes })).split('\n');
     const last = lines.at(-1) ?? '';
-    const isHeld = bytes ? last.length <= limits.logLineBytes : last === '';
+    const isHeld = bytes ? last.length <= LINE_LENGTH : last === '';
     this.#rest = isHeld ? (lines.pop() ?? '') : '';
-    return lines;
+    return lines.flatMap((line) => line.match(LINE_PIECE) ?? '');
   }
 }

@@ -73,6 +73,7 @@ function KeySteps({ edit }: { readonly edit: KeyEdit }) {
     attempt(async () => {
       const change = { keys, create: target.create };
       const previewed = await sendKeys(target, change);
+      if (previewed?.result.effect === 'unchanged') forget();
       setReview(previewed && { target, change, ...previewed });
     });
   const submit = (event: Event): void => {

@@ -5,7 +5,7 @@ import {
   hasSucceeded,
   lostResult,
   type SiteEvent,
-  type SiteResult,
+  type SiteExit,
   summariseResults,
 } from '../../../../src/features/debug/core/site-events.ts';
 import { Command } from '../../actions/command.tsx';
@@ -24,7 +24,7 @@ const OUTPUT_CHARACTERS = 8_000;
 interface SiteOutput {
   readonly site: string;
   output: string;
-  result?: SiteResult;
+  result?: SiteExit;
 }
 
 const COLUMNS: readonly TableColumn<SiteOutput>[] = [

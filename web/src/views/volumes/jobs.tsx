@@ -77,6 +77,11 @@ async function follow(
     }
 }
 
+/** The snapshots of a node include those of other nodes, which are restored where they belong. */
+function describeTarget({ child, name }: DataJobs['data'], on: string): string {
+  return `${name} on ${on.startsWith(`${child}/`) ? child : on}`;
+}
+
 /** The properties of an `ActionDialog` that starts a job. */
 function useJobRequest({ data, setJob }: DataJobs, on: string, action: JobAction, words: string[]) {
   // The ID lasts as long as the dialog, so that a retry after a lost response starts no second job.
@@ -86,7 +91,7 @@ function useJobRequest({ data, setJob }: DataJobs, on: string, action: JobAction
     ),
   );
   return {
-    subject: `${data.name} on ${data.child}`,
+    subject: describeTarget(data, on),
     action: {
       command: ['volume', action.type, data.name, ...words, '--on', on],
       path: volumePath(data.name, 'jobs'),
@@ -178,7 +183,7 @@ export function JobNotice({ jobs }: { readonly jobs: DataJobs }) {
 
 function JobState({ action, jobs, refusal, view }: StartedJob & { readonly jobs: DataJobs }) {
   const { error, on, state, step, taken, warnings } = view;
-  const subject = `${jobs.data.name} on ${jobs.data.child}`;
+  const subject = describeTarget(jobs.data, on);
   const title = `The ${action.type} of ${subject}`;
   if (refusal)
     return (

@@ -86,20 +86,27 @@ function LatestBackup({ jobs }: { readonly jobs: DataJobs }) {
     { name, on },
     nowMs.value,
   );
+  // Restoring the backup of another node, or of one shop of a region, would replace their data.
+  const place = found.ok ? (restorePlaceOf(found.value) ?? on) : on;
+  const isOwn = found.ok && (place === on || found.value.site === on);
+  const lack =
+    found.ok || found.error.code === 'not_found'
+      ? `No backup of ${on} was found`
+      : found.error.what;
   return (
     <>
       {problems.map((problem) => (
         <p key={problem}>The list of backups may be incomplete: {problem}</p>
       ))}
-      {found.ok ? (
+      {isOwn ? (
         <RestoreButton
           label="Restore the latest backup"
           jobs={jobs}
           snapshot={found.value}
-          on={restorePlaceOf(found.value) ?? on}
+          on={place}
         />
       ) : (
-        <span>{found.error.code === 'not_found' ? 'No backup was found' : found.error.what}.</span>
+        <span>{lack}.</span>
       )}
       {location.hash !== dataHref(jobs.data) && <a href={dataHref(jobs.data)}>All snapshots</a>}
     </>

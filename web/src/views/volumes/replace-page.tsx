@@ -159,7 +159,8 @@ function LockOutDialog({
 }: SiteProps & Closable & { onToken(token: string): void }) {
   // The revocation changes the site while the dialog is still waiting for the token.
   const [{ name, reason, state }] = useState(site);
-  const isRevoked = reason === 'revoked';
+  // If the new box joins meanwhile, the request would lock it out.
+  const isRevoked = reason === 'revoked' && site.reason === 'revoked';
   const [typed, setTyped] = useState('');
   const action = { ...revokeSite(name), command: ['site', 'replace', name] };
   const createToken = async () => {
@@ -264,7 +265,7 @@ function Outcome({ site }: SiteProps) {
   const { counts, name, reason } = site;
   const { health, label } = siteCondition(site);
   return (
-    <Notice health={health} title={`${name} is ${label}, and no data is missing`}>
+    <Notice health={health} title={`${name} is ${label}`}>
       {reason && <p>{reason}</p>}
       {counts.readyServices} of {counts.services} services are ready.{' '}
       <a href={href('sites', name)}>Open the site</a>
