@@ -172,6 +172,7 @@ export class AgentDriver {
       devices: this.#devices,
       networks: this.networks,
       volumes: this.volumes,
+      instances: () => [...core.running.map((one) => one.assignment), ...core.assignments],
       holds: () => this.holds.active,
       isRebooting: () => this.core.rebootPhase === 'stopping',
       free: () => this.core.freeForTasks,

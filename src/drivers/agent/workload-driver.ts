@@ -7,7 +7,7 @@ import type { Scope } from '../../core/access/principal.ts';
 import type { Agent } from '../../core/agent/agent.ts';
 import type { AgentInput } from '../../core/agent/contract.ts';
 import type { DiskVerdict } from '../../core/model/messages/disk-use.ts';
-import type { DesiredMessage } from '../../core/model/messages/messages.ts';
+import type { Assignment, DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { ResourceVector } from '../../core/model/messages/summary.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { PlaceValues } from '../../core/model/spec/templates.ts';
@@ -27,6 +27,8 @@ export interface WorkloadHost {
     'exited' | 'open' | 'remove' | 'restoreTasks' | 'variablesOf'
   >;
   readonly volumes: Pick<NodeVolumes, 'lend' | 'programEnded'>;
+  /** The node's instances, the running ones first. */
+  readonly instances: () => readonly Assignment[];
   readonly holds: () => readonly VolumeHold[];
   readonly isRebooting: () => boolean;
   /** The capacity that instances leave free. */

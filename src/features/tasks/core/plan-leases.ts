@@ -18,6 +18,7 @@ import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { taskLimits } from './limits.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
+import type { TaskUses } from './task-networks.ts';
 import type { TaskQueue } from './task-queue.ts';
 import { PlannedUse, type QuotaLookup } from './task-quotas.ts';
 import type { TaskDemand, WaitingPart } from './waiting-parts.ts';
@@ -33,6 +34,7 @@ export interface TaskChild extends LabelledChild {
   readonly ahead: number;
   readonly dedication?: Dedication | undefined;
   readonly hasVolume: (volume: string) => boolean;
+  readonly reaches: (uses: TaskUses) => boolean;
 }
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
@@ -237,11 +239,16 @@ export function hasVolumesFor(child: TaskChild, { volumes }: TaskDemand): boolea
   return volumes?.every(child.hasVolume) ?? true;
 }
 
+export function reachesUsesOf(child: TaskChild, { uses }: TaskDemand): boolean {
+  return uses === undefined || child.reaches(uses);
+}
+
 export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
   const { need, runtime, select, since } = demand;
   return (
     since <= child.protocol &&
     hasVolumesFor(child, demand) &&
+    reachesUsesOf(child, demand) &&
     admits(child.dedication, demand.namespace) &&
     (!demand.isConfidential || isConfirmedFor(select, child)) &&
     child.summary.groups.some(

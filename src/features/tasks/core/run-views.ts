@@ -108,7 +108,10 @@ export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
   const run = queue.runs.get(id);
   const part = run?.parts[0];
   const found = run && part ? { run, part, index: 0, attempt: part.attempt } : queue.find(id);
-  if (!found) return null;
+  if (!found) {
+    const stopped = queue.stopped.find(id);
+    return stopped ? outputOn(stopped.node, stopped.attempt) : null;
+  }
   const { child, end } = found.part;
   return outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt));
 }

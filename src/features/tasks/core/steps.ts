@@ -212,6 +212,7 @@ function applyOrders(
     const run = queue.runs.get(id);
     if (!run?.isOfParent) continue;
     queue.cancel(run, atMs, changes);
+    queue.stopped.add(run);
     queue.remove(run, changes);
   }
   for (const id of recorded) {

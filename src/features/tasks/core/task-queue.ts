@@ -38,6 +38,7 @@ import {
   type RunPlaces,
   type TaskRun,
 } from './records.ts';
+import { StoppedRuns } from './stopped-runs.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 import { type StoredTrigger, TaskTriggers } from './triggers.ts';
 import { demandOf, type TaskDemand, type WaitingPart, WaitingParts } from './waiting-parts.ts';
@@ -68,6 +69,7 @@ interface StoredTasks {
   readonly triggers: readonly StoredTrigger[];
   /** The ordering policy of each queue that does not use first in, first out. */
   readonly orders: readonly (readonly [string, QueueOrder])[];
+  readonly stopped?: ReturnType<StoppedRuns['toJSON']>;
 }
 
 /** The assumed duration of a task about which nothing is known. */
@@ -76,6 +78,7 @@ const UNKNOWN_MS = 60_000;
 export class TaskQueue implements StatePart {
   readonly runs = new Map<string, TaskRun>();
   readonly triggers = new TaskTriggers();
+  readonly stopped = new StoppedRuns();
   readonly #works = new Works();
   readonly #orders = new Map<string, QueueOrder>();
   nextRun = 1;
@@ -416,7 +419,8 @@ export class TaskQueue implements StatePart {
       one.part.isHeld = undefined;
       one.part.wait = undefined;
     }
-    const what = end.state === 'MISSED' ? 'has not reported a result' : 'failed';
+    const failure = end.state === 'CANCELLED' ? 'was cancelled' : 'failed';
+    const what = end.state === 'MISSED' ? 'has not reported a result' : failure;
     const reason = `not run, because ${end.node ?? 'another part'} ${what}`;
     const cancelled = { state: 'CANCELLED', outcome: 'returned', atMs: end.atMs, reason } as const;
     for (const one of held) this.#endAlone(one, { ...cancelled, node: one.part.place }, changes);
@@ -452,8 +456,9 @@ export class TaskQueue implements StatePart {
     const first = run.parts.find(({ end }) => end === undefined);
     for (const [index, part] of run.parts.entries()) {
       const one = { run, index, part };
-      if (part === first) this.end(one, { state: 'CANCELLED', atMs }, changes);
-      else if (part.end === undefined) this.#endAlone(one, { state: 'CANCELLED', atMs }, changes);
+      const end = { state: 'CANCELLED', atMs, node: part.child } as const;
+      if (part === first) this.end(one, end, changes);
+      else if (part.end === undefined) this.#endAlone(one, end, changes);
       else if (part.overdue !== undefined) {
         changes.ordersFor(part.overdue).stop.push(attemptId(one));
         this.revise(one, { ...part.end, state: 'CANCELLED' }, undefined, changes);
@@ -522,6 +527,7 @@ export class TaskQueue implements StatePart {
       runs: [...this.runs.values()],
       triggers: this.triggers.toJSON(),
       orders: [...this.#orders],
+      stopped: this.stopped.toJSON(),
     };
   }
 
@@ -535,6 +541,7 @@ export class TaskQueue implements StatePart {
     this.#works.restore(stored.works);
     this.#variablesBytes = stored.runs.reduce((sum, { env }) => sum + sizeOfVariables(env), 0);
     this.triggers.restore(stored.triggers);
+    this.stopped.restore(stored.stopped);
     this.#lastRuns.clear();
     this.#orders.clear();
     for (const [queue, order] of stored.orders) this.#orders.set(queue, order);

@@ -12,9 +12,11 @@ import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
+import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { PartOfRun, PartRecord, TaskRun } from './records.ts';
 import type { TaskWork } from './task-messages.ts';
+import type { TaskUses } from './task-networks.ts';
 import { quotaNamespaceOf } from './task-quotas.ts';
 import { accessOfTask } from './task-volumes.ts';
 
@@ -38,6 +40,8 @@ export interface TaskDemand {
   readonly place?: string | undefined;
   /** The full names of the volumes that the child must have. */
   readonly volumes?: readonly string[] | undefined;
+  /** The child must run those of the used services that have no ports. */
+  readonly uses?: TaskUses | undefined;
   /** Children that have refused the part. */
   readonly refusedBy?: readonly string[] | undefined;
 }
@@ -56,12 +60,16 @@ export function demandOf(
   { place, refusals }: Pick<PartRecord, 'place' | 'refusals'>,
 ): TaskDemand {
   const demand = demandOfWork(work, quotaNamespaceOf(run));
-  const hasVolumes = work.program.volumes.length > 0;
-  if (place === undefined && refusals === undefined && !hasVolumes) return demand;
-  const volumes = hasVolumes ? accessOfTask(scopeOfRun(run.id), work.program).mounted : undefined;
+  const { program } = work;
+  const [hasVolumes, hasUses] = [program.volumes.length > 0, program.uses.length > 0];
+  if (place === undefined && refusals === undefined && !hasVolumes && !hasUses) return demand;
+  const scope = scopeOfRun(run.id);
+  const volumes = hasVolumes ? accessOfTask(scope, program).mounted : undefined;
+  const canJoin = hasOwnNetwork(program);
+  const uses = hasUses ? { scope, services: program.uses, canJoin } : undefined;
   const refusedBy = refusals && Object.keys(refusals).sort();
-  const key = JSON.stringify([place, refusedBy, volumes, demand.key]);
-  return { ...demand, place, refusedBy, volumes, key };
+  const key = JSON.stringify([place, refusedBy, volumes, uses, demand.key]);
+  return { ...demand, place, refusedBy, volumes, uses, key };
 }
 
 function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {

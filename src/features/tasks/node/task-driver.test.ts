@@ -51,6 +51,7 @@ function driverOf(
         variablesOf: () => ({}),
       },
       volumes: { lend: async () => [], programEnded: async () => {} },
+      instances: () => [],
       holds: () => [],
       isRebooting: () => false,
       findGuardLack: () => null,

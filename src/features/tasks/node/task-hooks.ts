@@ -5,6 +5,7 @@ import type { WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
 import type { Retries } from '../../../drivers/retries.ts';
 import type { Runtime } from '../../../ports/runtime.ts';
 import { clientOfTask } from '../../../services/connections/core/client-ids.ts';
+import { joinUsedNetworks } from '../core/task-networks.ts';
 
 export function createTaskVolumeHook({ volumes }: WorkloadHost): InstanceHook {
   return {
@@ -24,7 +25,7 @@ export function createTaskVolumeHook({ volumes }: WorkloadHost): InstanceHook {
 }
 
 export function createTaskNetworkHook(
-  { failed, networks }: WorkloadHost,
+  { failed, instances, networks }: WorkloadHost,
   retries: Retries,
   containers: Runtime | undefined,
 ): InstanceHook {
@@ -37,14 +38,15 @@ export function createTaskNetworkHook(
   };
   return {
     prepare: async (request) => {
-      const { assignment } = request;
-      if (assignment.spec.uses.length === 0) return request;
+      if (request.assignment.spec.uses.length === 0) return request;
+      const assignment = joinUsedNetworks(request.assignment, instances());
+      if (assignment.spec.uses.length === 0) return { ...request, assignment };
       connected.add(assignment.id);
       const { network } = await networks.open(
         { ...assignment, id: clientOfTask(assignment.id) },
         {},
       );
-      return { ...request, network };
+      return { ...request, assignment, network };
     },
     release,
     restore: ({ running }) => {

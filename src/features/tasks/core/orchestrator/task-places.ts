@@ -26,7 +26,13 @@ import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { admits } from '../../../../core/placement/dedication.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
-import { findLackingGuard, hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
+import {
+  findLackingGuard,
+  hasVolumesFor,
+  meetsDemand,
+  reachesUsesOf,
+  type TaskChild,
+} from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
@@ -36,6 +42,7 @@ import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
 import { hasVolumeAt } from '../task-volumes.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
 import type { ComparisonBudget } from './comparison-budget.ts';
+import { explainUnreachable, PortlessServices } from './portless-services.ts';
 import { quotaLookup } from './quota-lookup.ts';
 
 /**
@@ -56,6 +63,7 @@ export function taskChildren(
   aheadOf: (child: string) => number,
 ): KnownChild[] {
   const children: KnownChild[] = [];
+  const portless = new PortlessServices(state);
   for (const [name, member] of state.children) {
     const { isFree, kind } = member.record;
     if (isFree) continue;
@@ -71,6 +79,7 @@ export function taskChildren(
       dedication: dedicationOf(state, name),
       confirmedLabels: confirmedLabelsOf(member, link),
       hasVolume: (volume) => hasVolumeAt(state, name, volume),
+      reaches: (uses) => portless.areReachableAt(name, uses),
       isCordoned: member.cordoned || member.draining,
       isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
       isLost:
@@ -88,7 +97,7 @@ export function taskChildren(
  */
 export function belongsAt(child: TaskChild, demand: TaskDemand): 'yes' | 'no' | 'unknown' {
   const { cluster, kind, name, summary } = child;
-  if (!hasVolumesFor(child, demand)) return 'no';
+  if (!hasVolumesFor(child, demand) || !reachesUsesOf(child, demand)) return 'no';
   if (meetsDemand({ ...child, summary: includeUnavailable(summary) }, demand)) return 'yes';
   if (!hasUnknownNodes(summary) || !admits(child.dedication, demand.namespace)) return 'no';
   const names: Labels = kind === 'node' ? { cluster, node: name } : { cluster };
@@ -133,7 +142,7 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
     const lack = child.summary.groups.map((group) => findLackingGuard(group, demand)).find(Boolean);
     if (lack) return `${child.name} ${describeLack(lack)}`;
   }
-  const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
+  const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(context, demand)];
   const hasBuiltin = children.some((child) =>
     isCandidate(child, { ...demand, enginePurpose: undefined }),
   );
@@ -143,10 +152,15 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   return `no connected node has ${[...needs, runtime].join(' and ')}`;
 }
 
-function describeNeeds({ need, volumes = [] }: TaskDemand): string[] {
+function describeNeeds(
+  { state }: Pick<ViewContext, 'state'>,
+  { need, uses, volumes = [] }: TaskDemand,
+): string[] {
+  const services = uses ? new PortlessServices(state).usedBy(uses) : [];
   return [
     ...Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`),
     ...volumes.map((volume) => `the volume ${volume}`),
+    ...services.map(({ name }) => `the service ${name}`),
   ];
 }
 
@@ -157,7 +171,10 @@ export function placesOfRun(
   children: readonly TaskChild[],
 ): RunPlaces {
   const work = state.part(TaskQueue).workOf(run);
-  const demand = demandOf(run, work, {});
+  const wanted = demandOf(run, work, {});
+  // If no child reaches the used services, the run still gets parts, which fail with that cause.
+  const isReachable = children.some((child) => reachesUsesOf(child, wanted));
+  const demand = isReachable ? wanted : { ...wanted, uses: undefined };
   const able = children.filter((child) => belongsAt(child, demand) !== 'no');
   const unsure = able.filter((child) => belongsAt(child, demand) === 'unknown');
   const namesOf = (kind: TaskChild['kind'], among = able) =>
@@ -197,7 +214,9 @@ export function partsToGiveUp(
   for (const heap of context.state.part(TaskQueue).waiting.heaps()) {
     const first = heap.peek();
     if (!first || !budget.admits(first.demand)) continue;
-    const explain = findRefusal(first, names, (test) => budget.some(first.demand, children, test));
+    const explain = findRefusal(context, first, names, (test) =>
+      budget.some(first.demand, children, test),
+    );
     let checked = 0;
     for (const one of heap.inOrder()) {
       const cause: GiveUpCause | null = explain
@@ -218,18 +237,23 @@ type GiveUpCause = Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason
 
 /** If no child can run the parts with this demand, returns a function that gives their reasons. */
 function findRefusal(
+  context: OrchestratorContext,
   { demand, run }: WaitingPart,
   names: ReadonlySet<string>,
   someChild: (test: (child: KnownChild) => boolean) => boolean,
 ): ((one: PartOfRun) => string) | null {
-  const { place, refusedBy, volumes } = demand;
+  const { place, refusedBy, uses, volumes } = demand;
   if (place && !names.has(place)) return () => `${place} was removed`;
   if (refusedBy && !someChild((child) => isCandidate(child, demand)))
     return ({ part }) => joinRefusals(part.refusals ?? {});
   if (volumes && !someChild((child) => hasVolumesFor(child, demand)))
     return () => reportedReason(`no node has the volume ${volumes.join(' together with ')}`);
+  const portless = uses ? new PortlessServices(context.state).usedBy(uses) : [];
+  const reaches = (child: KnownChild) => isPlace(child, place) && reachesUsesOf(child, demand);
+  if (portless.length > 0 && !someChild(reaches))
+    return () => reportedReason(explainUnreachable(portless));
   if (!run.isOfParent || someChild((child) => belongsAt(child, demand) !== 'no')) return null;
-  const needs = [...describeNeeds(demand), 'the labels and the runtime'].join(', ');
+  const needs = [...describeNeeds(context, demand), 'the labels and the runtime'].join(', ');
   return () => reportedReason(`no node has ${needs} that it needs`);
 }
 
@@ -255,11 +279,15 @@ export function mayReturn({ isParentConnected }: OrchestratorContext, { part, ru
 export function isCandidate(child: KnownChild, demand: TaskDemand): boolean {
   const { place, refusedBy } = demand;
   if (refusedBy?.includes(child.name)) return false;
-  if (place) return child.name === place;
-  if (place === OWN_NODES && child.kind !== 'node') return false;
+  if (!isPlace(child, place)) return false;
+  if (place) return true;
   return refusedBy
     ? !child.isLost && meetsDemand(child, demand)
     : belongsAt(child, demand) !== 'no';
+}
+
+function isPlace({ kind, name }: TaskChild, place: string | undefined): boolean {
+  return place === undefined || (place === OWN_NODES ? kind === 'node' : name === place);
 }
 
 /** Groups the children that refused for the same reason. */
