@@ -1,6 +1,4 @@
 /** The output of a run stays readable after the run was cancelled. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../../rig/deployment.ts';
 
@@ -11,13 +9,11 @@ test('a cancelled run has output, at a site and at the root', { timeout: 300_000
   const tendril = (words: string) => edge.cli('--context', 'root', ...words.split(' '));
   const runs = { each: { parallel: 'per-site' }, one: { select: 'site=ulm' } } as const;
   for (const [id, rules] of Object.entries(runs)) {
-    const began = join(edge.directory, id);
-    const command = ['sh', '-c', `echo at $SITE; touch ${began}-$SITE; sleep 600`];
-    const env = { SITE: `\${cluster.name}` };
-    const spec = { runtime: 'process' as const, command, env, ...rules };
+    const command = ['sh', '-c', 'echo at $NODE; exec sleep 600'];
+    const spec = { runtime: 'process' as const, command, env: { NODE: `\${node.name}` }, ...rules };
     await edge.api('root').runs.submit([{ id, name: id, spec }]);
     const sites = id === 'each' ? ['root', 'ulm'] : ['ulm'];
-    const haveBegun = () => sites.every((site) => existsSync(`${began}-${site}`));
+    const haveBegun = () => sites.every((site) => edge.node(site).instances().length > 0);
     await edge.until('the parts begin', haveBegun, 60_000);
     expect((await tendril(`task cancel ${id}`)).exitCode).toBe(0);
     await edge.until('ulm stops its part', () => ulm.instances().length === 0, 60_000);
