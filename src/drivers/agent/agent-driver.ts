@@ -125,9 +125,7 @@ export class AgentDriver {
   /** `address` returns the address at which this node's instances can be reached. */
   constructor(components: AgentDriverComponents, init: AgentInit, address: () => string) {
     const { clock, logger, secrets, startNotes, store } = components;
-    const output = new OutputReader(clock, (id) =>
-      this.#secrets.valuesOf(this.core.assignmentsOf(id)),
-    );
+    const output = new OutputReader(clock, (id) => this.#secrets.valuesOf(core.assignmentsOf(id)));
     this.#components = components;
     this.#init = init;
     this.output = output;

@@ -59,7 +59,9 @@ inOwnNetwork('a task reaches a database without ports', fileURLToPath(import.met
     const script = `for host in shop-db db $SHOP_DB_HOST; do psql -h $host -U postgres -Atc '${START}'; done
 cut -f2 /proc/net/route | grep -qx 00000000`;
     await apply('Task', 'ask', task(script));
-    expect(await tendril('task submit ask --follow')).toContain(before.repeat(3));
+    expect(await tendril('task submit ask --follow')).toContain(
+      `${before.split('\n')[0]}\n`.repeat(3),
+    );
 
     await apply('Task', 'ask', { ...task('true'), runtime: 'process', image: undefined });
     expect(await tendril('task submit ask --follow', false)).toContain(

@@ -5,7 +5,7 @@
 import { taskLimits } from './limits.ts';
 import { attemptId, type TaskRun } from './records.ts';
 
-interface StoppedAttempt {
+export interface StoppedAttempt {
   readonly attempt: string;
   /** The path from this orchestrator to the node, as far as it is known. */
   readonly node: string;
@@ -33,7 +33,7 @@ export class StoppedRuns {
     return this.#attempts.size > 0 ? [...this.#attempts] : undefined;
   }
 
-  restore(stored: ReturnType<StoppedRuns['toJSON']>): void {
+  restore(stored: readonly (readonly [string, StoppedAttempt])[] = []): void {
     this.#attempts = new Map(stored);
   }
 }

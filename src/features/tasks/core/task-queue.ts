@@ -38,7 +38,7 @@ import {
   type RunPlaces,
   type TaskRun,
 } from './records.ts';
-import { StoppedRuns } from './stopped-runs.ts';
+import { type StoppedAttempt, StoppedRuns } from './stopped-runs.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 import { type StoredTrigger, TaskTriggers } from './triggers.ts';
 import { demandOf, type TaskDemand, type WaitingPart, WaitingParts } from './waiting-parts.ts';
@@ -69,7 +69,7 @@ interface StoredTasks {
   readonly triggers: readonly StoredTrigger[];
   /** The ordering policy of each queue that does not use first in, first out. */
   readonly orders: readonly (readonly [string, QueueOrder])[];
-  readonly stopped?: ReturnType<StoppedRuns['toJSON']>;
+  readonly stopped?: readonly (readonly [string, StoppedAttempt])[] | undefined;
 }
 
 /** The assumed duration of a task about which nothing is known. */

@@ -47,7 +47,7 @@ export class PortlessServices {
   }
 }
 
-export interface PortlessService {
+interface PortlessService {
   readonly key: string;
   readonly name: string;
   /** Why the task cannot join the service's networks on any node. */
