@@ -1,10 +1,10 @@
 import { createServer } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { summaryOfNode } from '../core/capacity/summaries.ts';
 import { poolNode } from '../features/micro-clouds/core/pool.ts';
 import { callChild } from '../io/node-client.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import {
   type ApiRig,
   begin,

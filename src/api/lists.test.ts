@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { limits } from '../core/base/limits/limits.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { pageOf } from './lists.ts';
 import { type ApiRig, begin, call, connectCluster, response, startApi } from './testing/api-rig.ts';
 

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { limits } from '../core/base/limits/limits.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { limitBody } from './request-body.ts';
 
 const request = { headers: {} } as FastifyRequest;

@@ -1,7 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, describe, expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { principalOfRole } from '../core/access/principal.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import {
   type ApiRig,
   begin,

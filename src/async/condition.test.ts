@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { Condition } from './condition.ts';
 
 test('a task waits until the state is as it needs, and no longer than its timeout', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { MachineLoop } from './machine-loop.ts';
 
 function startLoop() {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { InputQueue } from './input-queue.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { LimitedQueue } from './limited-queue.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { sleep } from './sleep.ts';
 
 test('a sleep lasts as long as it says, or until its signal aborts', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import type { UplinkListener } from '../ports/uplink.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { ParentSearch } from './address-search.ts';
 
 function start() {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { MemoryDownlink } from '../adapters/memory/uplink.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { ParentLink } from './parent-link.ts';
 
 it('connects again after it was closed, as when a replica regains the leadership', async () => {

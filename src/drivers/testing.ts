@@ -1,10 +1,5 @@
 /** A runtime and a node for tests of the drivers. Tests replace the parts that they are about. */
 
-import { noDevices } from '../adapters/memory/devices.ts';
-import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
-import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
-import { noSecrets } from '../adapters/memory/secrets.ts';
-import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { MachineLoop } from '../async/machine-loop.ts';
 import { writeStoredAssignments } from '../core/agent/stored-assignments.ts';
@@ -15,6 +10,11 @@ import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
 import type { Runtime } from '../ports/runtime.ts';
 import { MovedUsers } from '../services/self-organising/node/moved-users.ts';
+import { noDevices } from '../sim/memory/devices.ts';
+import { MemoryLatencyProbe } from '../sim/memory/latency-probe.ts';
+import { MemoryNodeFiles } from '../sim/memory/node-files.ts';
+import { noSecrets } from '../sim/memory/secrets.ts';
+import { noVolumeFolders } from '../sim/memory/volume-folders.ts';
 import { AgentDriver } from './agent/agent-driver.ts';
 import type { AgentDriverComponents } from './agent/agent-driver-components.ts';
 

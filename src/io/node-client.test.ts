@@ -4,11 +4,11 @@ import { type Duplex, duplexPair, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import * as z from 'zod/mini';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { READ_LOGS } from '../core/model/messages/logs-call.ts';
 import type { NodeCall } from '../core/model/messages/node-call.ts';
 import { DELETE_VOLUME } from '../data/core/node-calls.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { callNode } from './node-client.ts';
 import { handle, type NodeCallHandler, NodeServer } from './node-server.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { MemoryDisk } from '../adapters/memory/disk.ts';
-import { MemoryStore } from '../adapters/memory/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import type { Store } from '../ports/store.ts';
+import { MemoryDisk } from '../sim/memory/disk.ts';
+import { MemoryStore } from '../sim/memory/store.ts';
 import { completeWrites, readText, readTogether, writeTogether } from './documents.ts';
 
 const NAMES = ['key', 'ca', 'certificate'];

@@ -5,9 +5,6 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { TlsSite } from '../../test/rig/tls-site.ts';
 import { until } from '../../test/rig/until.ts';
-import { VirtualClock } from '../adapters/memory/clock.ts';
-import { MemoryDisk } from '../adapters/memory/disk.ts';
-import { MemoryStore } from '../adapters/memory/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { makeAuthority } from '../adapters/tls/authority.ts';
 import { refuseUpgrade } from '../adapters/tls/secure-server.ts';
@@ -16,6 +13,9 @@ import { must } from '../core/base/assert.ts';
 import { PLACEMENT_POLICIES } from '../core/model/spec/service.ts';
 import { TestOrchestrator } from '../core/orchestrator/testing/site.ts';
 import { silentLogger } from '../ports/logger.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
+import { MemoryDisk } from '../sim/memory/disk.ts';
+import { MemoryStore } from '../sim/memory/store.ts';
 import { readParentUrls } from './documents.ts';
 import {
   join,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../adapters/memory/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
+import { VirtualClock } from '../sim/memory/clock.ts';
 import { quietLogger } from './quiet-logger.ts';
 
 test.each(['child', 'instance'])('limits the lines about one %s, and no other lines', (kind) => {

@@ -3,12 +3,6 @@
  * run the real drivers. The instances on a node outlive its process.
  */
 
-import { noDevices } from '../adapters/memory/devices.ts';
-import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
-import { MemoryLog } from '../adapters/memory/log.ts';
-import { noSecrets } from '../adapters/memory/secrets.ts';
-import { MemoryStore } from '../adapters/memory/store.ts';
-import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
 import { MachineLoop } from '../async/machine-loop.ts';
 import type { AgentInit } from '../core/agent/agent.ts';
 import type { OrchestratorInit } from '../core/orchestrator/contract.ts';
@@ -31,6 +25,12 @@ import { shiftLeases } from '../services/update-locks/core/node-locks.ts';
 import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
+import { noDevices } from './memory/devices.ts';
+import { MemoryLatencyProbe } from './memory/latency-probe.ts';
+import { MemoryLog } from './memory/log.ts';
+import { noSecrets } from './memory/secrets.ts';
+import { MemoryStore } from './memory/store.ts';
+import { noVolumeFolders } from './memory/volume-folders.ts';
 import { type LogObserver, observedLog } from './observed-log.ts';
 import { simulatedPolicyModule } from './policy-module.ts';
 import { type Host, SimulatedHttpProbe, SimulatedRuntime } from './runtime.ts';

@@ -7,7 +7,6 @@
  * and share no port.
  */
 
-import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { chance, integerBetween, type Random } from '../core/base/prng.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import { add, requirementOf, ZERO } from '../core/capacity/vectors.ts';
@@ -37,6 +36,7 @@ import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { Trace } from './kernel/trace.ts';
+import { MemoryNodeFiles } from './memory/node-files.ts';
 import { TaskPrograms } from './task-programs.ts';
 
 const ENGINE_DOWN = new CodedError('runtime_failed', 'the simulated engine is down');

@@ -6,7 +6,7 @@
  * or are refused. Messages travel as text and are parsed by the real schemas.
  *
  * The networks between replicas are others, because they carry something else: PeerNetwork
- * (adapters/memory/peer-link.ts) frames between equal peers that dial each other, and the network
+ * (memory/peer-link.ts) frames between equal peers that dial each other, and the network
  * of the Raft core (core/raft/testing/network.ts) datagrams, which may be lost and reordered.
  */
 import { must } from '../core/base/assert.ts';

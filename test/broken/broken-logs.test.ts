@@ -37,7 +37,7 @@ const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
   },
   'loads a torn or rotten record': {
     rule: 'raft-storage/intact-after-load: a damaged record is found by its checksum and never loaded',
-    file: 'src/adapters/memory/disk.ts',
+    file: 'src/sim/memory/disk.ts',
     find: 'const damage = damagedRecord(raft);',
     replace: 'const damage: string | null = raft.firstIndex > 0 ? null : damagedRecord(raft);',
     caught: /JSON|and was|the entries say/,

@@ -1,8 +1,8 @@
-import { DatagramNetwork } from '../../src/adapters/memory/datagram.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { UdpLink } from '../../src/adapters/udp/udp-link.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';
+import { DatagramNetwork } from '../../src/sim/memory/datagram.ts';
 import { freePort } from '../rig/free-port.ts';
 import { type DatagramWorld, describeDatagramLink } from './datagram.ts';
 

@@ -1,7 +1,7 @@
-import { MemoryDisk } from '../../src/adapters/memory/disk.ts';
-import { MemoryLog } from '../../src/adapters/memory/log.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { Prng } from '../../src/core/base/prng.ts';
+import { MemoryDisk } from '../../src/sim/memory/disk.ts';
+import { MemoryLog } from '../../src/sim/memory/log.ts';
 import { describeLog, type LogPlace } from './log.ts';
 import { runVictim } from './log-victim.ts';
 

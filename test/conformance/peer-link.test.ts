@@ -1,8 +1,8 @@
 import { beforeAll } from 'vitest';
-import { PeerNetwork } from '../../src/adapters/memory/peer-link.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import type { ChildIdentity } from '../../src/adapters/tls/dial.ts';
 import { Prng } from '../../src/core/base/prng.ts';
+import { PeerNetwork } from '../../src/sim/memory/peer-link.ts';
 import { Certificates } from '../rig/certificates.ts';
 import { PeerSite } from '../rig/peer-site.ts';
 import { describePeerLink, type PeerWorld, REPLICAS } from './peer-link.ts';

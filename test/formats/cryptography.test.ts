@@ -4,8 +4,6 @@
  */
 import { createPublicKey } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { MemoryDisk } from '../../src/adapters/memory/disk.ts';
-import { MemoryStore } from '../../src/adapters/memory/store.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { Authority, makeAuthority } from '../../src/adapters/tls/authority.ts';
 import { makeCertificateRequest, makeKey } from '../../src/adapters/tls/certificate-request.ts';
@@ -23,6 +21,8 @@ import { encryptValue } from '../../src/formats/encrypted-values.ts';
 import { endorse, leadsToCa } from '../../src/formats/endorsements.ts';
 import { fingerprintOfCa } from '../../src/formats/pinned-ca.ts';
 import { deriveSiteToken, siteKeyOf } from '../../src/formats/site-tokens.ts';
+import { MemoryDisk } from '../../src/sim/memory/disk.ts';
+import { MemoryStore } from '../../src/sim/memory/store.ts';
 import { readRecorded, readRecordedText } from './recorded.ts';
 
 async function readJson<T>(name: string, create: () => T | Promise<T>): Promise<T> {

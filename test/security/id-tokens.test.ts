@@ -1,10 +1,10 @@
 /** ID tokens and the keys of a real provider, with a clock that the test moves. */
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../src/adapters/memory/clock.ts';
 import { IdTokens } from '../../src/adapters/oidc/id-tokens.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { silentLogger } from '../../src/ports/logger.ts';
+import { VirtualClock } from '../../src/sim/memory/clock.ts';
 import { IdentityProvider } from '../rig/identity-provider.ts';
 
 let provider: IdentityProvider;

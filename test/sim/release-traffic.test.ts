@@ -1,6 +1,5 @@
 /** What a shop receives for the releases of an application with 200 kB of config files. */
 import { expect, test } from 'vitest';
-import { MemoryDisk } from '../../src/adapters/memory/disk.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { jsonTexts } from '../../src/core/base/json-texts.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
@@ -9,6 +8,7 @@ import { applicationRequest } from '../../src/services/applications/core/testing
 import { CALM_DEPLOYMENT } from '../../src/sim/deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../../src/sim/deployment/deployment-world.ts';
 import type { Machine } from '../../src/sim/kernel/machine.ts';
+import { MemoryDisk } from '../../src/sim/memory/disk.ts';
 import { checkRestoredState } from '../../src/sim/restored-state.ts';
 
 const MEMBERS = ['till', 'db', 'proxy', 'stock', 'printer', 'scale', 'display'];

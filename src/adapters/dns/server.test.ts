@@ -8,7 +8,7 @@ import { decode, encode, streamDecode, streamEncode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { VirtualClock } from '../memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { emptyResponse } from './records.ts';
 import { DnsServer } from './server.ts';
 import type { DnsResponse } from './wire.ts';

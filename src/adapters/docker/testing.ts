@@ -1,8 +1,8 @@
 /** What the container runtime gets from this machine, for its tests. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryDisk } from '../memory/disk.ts';
-import { MemoryStore } from '../memory/store.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryStore } from '../../sim/memory/store.ts';
 import { Listeners } from '../native/linux/listeners.ts';
 import { endProcesses } from '../shared/linux/process-tree.ts';
 import { systemClock } from '../system-clock/clock.ts';

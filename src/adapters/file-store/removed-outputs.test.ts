@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import { formatTimestamp, MISSING_OUTPUT } from '../../formats/timed-lines.ts';
-import { VirtualClock } from '../memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { FileRemovedOutputs } from './removed-outputs.ts';
 
 let directory: string;

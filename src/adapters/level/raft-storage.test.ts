@@ -16,9 +16,9 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Log } from '../../ports/log.ts';
-import { MemoryDisk } from '../memory/disk.ts';
-import { MemoryLog } from '../memory/log.ts';
-import { MemoryRaftStorage } from '../memory/raft-storage.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryLog } from '../../sim/memory/log.ts';
+import { MemoryRaftStorage } from '../../sim/memory/raft-storage.ts';
 import { systemClock } from '../system-clock/clock.ts';
 import { LevelRaftStorage } from './raft-storage.ts';
 import {

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { must } from '../../core/base/assert.ts';
-import { VirtualClock } from '../memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { BypassGate, type ExpectBypass, setBypassSource } from './bypass.ts';
 import { serveTunnel, Tunnel } from './tunnel.ts';
 import type { TunnelStream } from './tunnel-stream.ts';

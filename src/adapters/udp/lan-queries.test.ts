@@ -1,7 +1,7 @@
 /** test/long/network/renumbered-lan.test.ts covers the sockets, because they need a LAN. */
 import { expect, test } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
-import { VirtualClock } from '../memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { DatagramBudget, findAddressFacing } from './lan-queries.ts';
 
 const LANS = [

@@ -8,7 +8,7 @@ import { until } from '../../../test/rig/until.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { silentLogger } from '../../ports/logger.ts';
-import { VirtualClock } from '../memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { CityDatabase } from './city-database.ts';
 import { PositionsFile } from './positions-file.ts';
 import { cityFile } from './testing/city-file.ts';

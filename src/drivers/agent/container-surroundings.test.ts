@@ -2,14 +2,14 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DeviceFiles } from '../../../test/rig/device-files.ts';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../adapters/memory/store.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { MachineLoop, type MachineProbe } from '../../async/machine-loop.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { silentLogger } from '../../ports/logger.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryStore } from '../../sim/memory/store.ts';
 import { ContainerSurroundings } from './container-surroundings.ts';
 
 let files: DeviceFiles;

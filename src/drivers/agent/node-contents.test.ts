@@ -1,12 +1,12 @@
 /** What a node does with the configs and secrets that it gets as files. */
 import { beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryNodeFiles } from '../../adapters/memory/node-files.ts';
-import { MemoryStore } from '../../adapters/memory/store.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ContentsReport } from '../../core/model/messages/node-contents.ts';
 import { silentLogger } from '../../ports/logger.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryNodeFiles } from '../../sim/memory/node-files.ts';
+import { MemoryStore } from '../../sim/memory/store.ts';
 import { Retries } from '../retries.ts';
 import { NodeContentsDriver } from './node-contents.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../adapters/memory/store.ts';
 import { silentLogger } from '../../ports/logger.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryStore } from '../../sim/memory/store.ts';
 import { Retries } from '../retries.ts';
 import { NodeLabels } from './node-labels.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Runtime } from '../../ports/runtime.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { OutputReader } from './output-reader.ts';
 
 function keep(runtime: Pick<Runtime, 'logs'>, clock = new VirtualClock()) {

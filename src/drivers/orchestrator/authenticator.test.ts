@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { TokenRole } from '../../core/model/token.ts';
 import { putToken, putUser } from '../../core/orchestrator/testing/access.ts';
 import { TestOrchestrator } from '../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { Authenticator } from './authenticator.ts';
 
 const SECRET = 's'.repeat(43);

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { ChildStreams } from './child-streams.ts';
 
 function setUp() {

@@ -1,8 +1,5 @@
 import { expect, it } from 'vitest';
 import { until } from '../../../test/rig/until.ts';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryLog } from '../../adapters/memory/log.ts';
 import { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -12,6 +9,9 @@ import { putUser } from '../../core/orchestrator/testing/access.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
 import { web } from '../../core/orchestrator/testing/site.ts';
 import type { Log, LogListener } from '../../ports/log.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryLog } from '../../sim/memory/log.ts';
 import { sha256 } from '../sha256.ts';
 import { OrchestratorDriver } from './orchestrator-driver.ts';
 

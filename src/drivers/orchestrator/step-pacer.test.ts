@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { ALONE } from '../../core/model/messages/leadership.ts';
 import type { OrchestratorInput } from '../../core/orchestrator/contract.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
 import { TestOrchestrator, web } from '../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { StepPacer } from './step-pacer.ts';
 
 const SNAPSHOT_INDEX = 5;

@@ -1,13 +1,13 @@
 /** Three replicas with their drivers, on virtual time and simulated disks. */
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryRaftStorage } from '../../adapters/memory/raft-storage.ts';
 import { Prng } from '../../core/base/prng.ts';
 import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
 import type { RaftMessage } from '../../core/raft/messages.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../sim/memory/disk.ts';
+import { MemoryRaftStorage } from '../../sim/memory/raft-storage.ts';
 import { MembershipReconciler } from './membership-reconciler.ts';
 import { RaftLog } from './raft-log.ts';
 

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { PendingAction } from '../../core/model/views/audit.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { AuditOutbox } from './audit-outbox.ts';
 
 async function createNode() {

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../adapters/memory/clock.ts';
+import { VirtualClock } from '../../sim/memory/clock.ts';
 import { ChildConnections } from './child-connections.ts';
 
 test('admission/connections-end-too, except for a successor that has the same name', async () => {

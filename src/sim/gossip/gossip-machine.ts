@@ -1,5 +1,5 @@
 /** A simulated machine with one member of a cluster that gossips. It runs the real driver. */
-import type { DatagramNetwork } from '../../adapters/memory/datagram.ts';
+
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import type { Verdict } from '../../core/swim/contract.ts';
 import type { MemberList } from '../../core/swim/member-list.ts';
@@ -7,6 +7,7 @@ import { GossipDriver, type GossipDriverInit } from '../../drivers/gossip-driver
 import { Machine, type MachineComponents } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { Suspender } from '../kernel/suspender.ts';
+import type { DatagramNetwork } from '../memory/datagram.ts';
 
 export interface GossipMachineComponents extends MachineComponents {
   readonly network: DatagramNetwork;

@@ -1,5 +1,5 @@
 /** The members of a cluster that gossip, on virtual time, with their network and the checkers. */
-import { DatagramNetwork } from '../../adapters/memory/datagram.ts';
+
 import { must } from '../../core/base/assert.ts';
 import { integerBetween } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
@@ -8,6 +8,7 @@ import { MemberList } from '../../core/swim/member-list.ts';
 import type { GossipKey } from '../../ports/datagram.ts';
 import { MachineClock } from '../kernel/machine-clock.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';
+import { DatagramNetwork } from '../memory/datagram.ts';
 import { GossipCheckers } from './gossip-checkers.ts';
 import type { GossipWorldKnobs } from './gossip-knobs.ts';
 import { GossipMachine } from './gossip-machine.ts';

@@ -1,6 +1,5 @@
 /** A simulated orchestrator of several replicas, with its nodes and possibly a parent. */
 
-import { PeerNetwork } from '../../adapters/memory/peer-link.ts';
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { Addresses } from '../../core/base/addresses.ts';
 import { assert } from '../../core/base/assert.ts';
@@ -13,6 +12,7 @@ import type { Print } from '../../core/raft/testing/digest.ts';
 import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import type { Suspender } from '../kernel/suspender.ts';
+import { PeerNetwork } from '../memory/peer-link.ts';
 import { SECRET_HASH } from '../node-machine.ts';
 import { NodeWorld } from '../node-world.ts';
 import type { Host } from '../runtime.ts';

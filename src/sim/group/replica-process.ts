@@ -3,7 +3,7 @@
  * src/server/orchestrator/orchestrator.ts, src/server/replica/raft-group.ts and
  * src/server/worker/local-node.ts. The network, the disk and the runtime are simulated.
  */
-import { MemoryRaftStorage } from '../../adapters/memory/raft-storage.ts';
+
 import { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { must } from '../../core/base/assert.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
@@ -28,6 +28,7 @@ import { silentLogger } from '../../ports/logger.ts';
 import type { Downlink, Uplink } from '../../ports/uplink.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import type { Suspender } from '../kernel/suspender.ts';
+import { MemoryRaftStorage } from '../memory/raft-storage.ts';
 import { newAgent } from '../node-machine.ts';
 import { observedLog } from '../observed-log.ts';
 import { simulatedPolicyModule } from '../policy-module.ts';

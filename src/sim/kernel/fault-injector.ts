@@ -2,9 +2,10 @@
  * Injects faults, ends each after a while, and counts those that had an effect. The faults that
  * several simulations have are here.
  */
-import type { PeerNetwork } from '../../adapters/memory/peer-link.ts';
+
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { PeerNetwork } from '../memory/peer-link.ts';
 import type { Machine } from './machine.ts';
 import type { SimulatedWorld } from './simulated-world.ts';
 

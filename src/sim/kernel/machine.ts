@@ -2,10 +2,11 @@
  * A simulated machine. Its disk and clock outlive its processes. It runs one process at a time,
  * which can be killed, lose power, and be suspended.
  */
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
+
 import type { Random } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { MemoryDisk } from '../memory/disk.ts';
 import type { MachineClock, ProcessLifetime } from './machine-clock.ts';
 import { Suspender } from './suspender.ts';
 import type { Trace } from './trace.ts';

@@ -2,9 +2,10 @@
  * The base of every simulated world: virtual time, one random generator and a trace. A run depends
  * on its knobs alone, because everything that an event causes has ended before the next event.
  */
-import { VirtualClock } from '../../adapters/memory/clock.ts';
+
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
+import { VirtualClock } from '../memory/clock.ts';
 import { SimulationFailure } from './failure.ts';
 import { Trace } from './trace.ts';
 

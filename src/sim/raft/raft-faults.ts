@@ -1,9 +1,10 @@
 /** The faults in a replicated log, and the changes of its members. */
-import { rot } from '../../adapters/memory/raft-content.ts';
+
 import { chance, integerBetween, pick } from '../../core/base/prng.ts';
 import { applyChange, type Membership, type MembershipChange } from '../../core/raft/membership.ts';
 import { hasWorkingQuorum } from '../../core/raft/testing/faults.ts';
 import { between, type Direction, FaultInjector } from '../kernel/fault-injector.ts';
+import { rot } from '../memory/raft-content.ts';
 import type { RaftWorld } from './raft-world.ts';
 import type { LogReplicaMachine } from './replica.ts';
 

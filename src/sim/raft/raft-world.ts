@@ -2,7 +2,7 @@
  * The replicas of one log on virtual time, with their network, the way of clients to them, and the
  * checkers.
  */
-import { PeerNetwork } from '../../adapters/memory/peer-link.ts';
+
 import { must } from '../../core/base/assert.ts';
 import { chance, integerBetween } from '../../core/base/prng.ts';
 import type { Membership, MembershipChange, Replica } from '../../core/raft/membership.ts';
@@ -14,6 +14,7 @@ import type { RaftLogComponents } from '../../drivers/replica/raft-log-component
 import type { LogListener } from '../../ports/log.ts';
 import { MachineClock } from '../kernel/machine-clock.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';
+import { PeerNetwork } from '../memory/peer-link.ts';
 import { RaftCheckers } from './raft-checkers.ts';
 import type { RaftKnobs } from './raft-knobs.ts';
 import { type RegisterReply, RegisterServer, type ServerWatch } from './register-server.ts';

@@ -2,8 +2,7 @@
  * A simulated machine with one replica of a log. It runs the real driver
  * (drivers/replica/raft-log.ts).
  */
-import type { PeerNetwork } from '../../adapters/memory/peer-link.ts';
-import { MemoryRaftStorage } from '../../adapters/memory/raft-storage.ts';
+
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RaftInit } from '../../core/raft/contract.ts';
@@ -14,6 +13,8 @@ import type { PeerLink } from '../../ports/peer-link.ts';
 import { Machine, type MachineComponents } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import type { Suspender } from '../kernel/suspender.ts';
+import type { PeerNetwork } from '../memory/peer-link.ts';
+import { MemoryRaftStorage } from '../memory/raft-storage.ts';
 
 export interface LogReplicaComponents extends MachineComponents {
   readonly network: PeerNetwork;

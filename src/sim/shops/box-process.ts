@@ -4,9 +4,6 @@
  * process stops.
  */
 
-import type { MemoryDisk } from '../../adapters/memory/disk.ts';
-import { MemoryLog } from '../../adapters/memory/log.ts';
-import { MemoryStore } from '../../adapters/memory/store.ts';
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
@@ -27,6 +24,9 @@ import { silentLogger } from '../../ports/logger.ts';
 import { MoveCoordinator } from '../../services/volume-moves/node/coordinator.ts';
 import { NodeMoves } from '../../services/volume-moves/node/node-moves.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
+import type { MemoryDisk } from '../memory/disk.ts';
+import { MemoryLog } from '../memory/log.ts';
+import { MemoryStore } from '../memory/store.ts';
 import { newAgent } from '../node-machine.ts';
 import { machineName } from '../uplink-end.ts';
 import type { Box } from './box.ts';

@@ -1,12 +1,12 @@
 /** Reboots, revocations, replacements and rotations, as far as the cores decide them. */
 
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
 import { must } from '../../core/base/assert.ts';
 import { pick } from '../../core/base/prng.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import { findRebootObstacle, hasMovingInstances } from '../../features/reboots/core/checks.ts';
 import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
+import { MemoryDisk } from '../memory/disk.ts';
 import { SECRET_HASH } from '../node-machine.ts';
 import type { Round } from './round.ts';
 import type { Site } from './site.ts';

@@ -2,7 +2,7 @@
  * A box that the root may put into a micro cloud with one voter. It runs the real
  * `PoolNodeDriver` and `ClusterFolder`.
  */
-import { MemoryDisk } from '../../adapters/memory/disk.ts';
+
 import { assert, must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
@@ -19,6 +19,7 @@ import type { ClusterListener } from '../../features/micro-clouds/node/cluster-l
 import { PoolNodeDriver, type RunningPart } from '../../features/micro-clouds/node/pool-node.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
+import { MemoryDisk } from '../memory/disk.ts';
 import { Box } from './box.ts';
 import { ROOT, type Site } from './site.ts';
 

@@ -10,11 +10,11 @@ import { ContainerRuntime } from '../../../src/adapters/docker/container-runtime
 import { deliveredNameOf } from '../../../src/adapters/docker/images/delivered-names.ts';
 import { PulledImages } from '../../../src/adapters/docker/images/pulled-images.ts';
 import { components, filesDirectory } from '../../../src/adapters/docker/testing.ts';
-import { MemoryDisk } from '../../../src/adapters/memory/disk.ts';
-import { MemoryStore } from '../../../src/adapters/memory/store.ts';
 import { hashOf } from '../../../src/cli/file-hash.ts';
 import { serviceSpecSchema } from '../../../src/core/model/spec/service.ts';
 import type { LocalImage } from '../../../src/ports/local-image.ts';
+import { MemoryDisk } from '../../../src/sim/memory/disk.ts';
+import { MemoryStore } from '../../../src/sim/memory/store.ts';
 import { type EngineRig, startDockerRig, writeBusyboxTar } from '../../rig/docker.ts';
 import { writeImage } from '../../rig/layers.ts';
 import { startPodmanRig } from '../../rig/podman.ts';

@@ -1,8 +1,8 @@
 /** Replicas in a network of any shape find every path, also after crashes (ADR 0011). */
 import { expect } from 'vitest';
-import { VirtualClock } from '../../../src/adapters/memory/clock.ts';
-import { PeerNetwork } from '../../../src/adapters/memory/peer-link.ts';
 import { chance, Prng, pick } from '../../../src/core/base/prng.ts';
+import { VirtualClock } from '../../../src/sim/memory/clock.ts';
+import { PeerNetwork } from '../../../src/sim/memory/peer-link.ts';
 
 const SETTLE_MS = 120_000;
 

@@ -22,8 +22,8 @@ import { type RequestError, toRequestError } from '../api/error.ts';
 import { EventParser } from '../api/server-sent-events.ts';
 import { credential } from '../api/session.ts';
 import { poll } from '../api/use-polling.ts';
-import { isChosen } from './namespace.ts';
 import { claimDrafts } from './draft.ts';
+import { isChosen } from './namespace.ts';
 import { clusterPath } from './router.ts';
 import { readUser, user } from './user.ts';
 

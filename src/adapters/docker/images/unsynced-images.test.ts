@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { MemoryDisk } from '../../memory/disk.ts';
-import { MemoryStore } from '../../memory/store.ts';
+import { MemoryDisk } from '../../../sim/memory/disk.ts';
+import { MemoryStore } from '../../../sim/memory/store.ts';
 import { systemClock } from '../../system-clock/clock.ts';
 import { UnsyncedImages } from './unsynced-images.ts';
 

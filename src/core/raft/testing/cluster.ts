@@ -3,7 +3,7 @@
  * its own, and one network connects them (network.ts). After every step the invariants of the whole
  * group are checked (invariants.ts). The seed alone decides what happens in a run.
  */
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { assert, must } from '../../base/assert.ts';
 import { chance, integerBetween, Prng } from '../../base/prng.ts';
 import type { RaftInit, RaftInput } from '../contract.ts';

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../../test/rig/free-port.ts';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { alertLimits } from '../core/limits.ts';
 import { createWebhook } from './http-webhook.ts';
 import { WebhookCaller } from './webhook-caller.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '../../../../test/rig/until.ts';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import type { ConversionSteps } from '../core/conversion-job.ts';
 import { composeLimits } from '../core/limits.ts';
 import { ConversionRunner } from './conversion-runner.ts';

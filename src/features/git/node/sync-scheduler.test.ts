@@ -1,6 +1,5 @@
 /** The scheduler and the rules of Git sources, with a real core in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
@@ -12,6 +11,7 @@ import {
   putUser,
 } from '../../../core/orchestrator/testing/access.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { bindToToken } from '../core/authority.ts';
 import { gitSourceKind } from '../core/kind.ts';
 import { gitLimits } from '../core/limits.ts';

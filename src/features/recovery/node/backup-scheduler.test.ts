@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { must } from '../../../core/base/assert.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { holdRestoredState } from '../core/state.ts';
 import { BackupScheduler } from './backup-scheduler.ts';
 

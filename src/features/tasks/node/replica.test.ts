@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../../../drivers/orchestrator/child-streams.ts';
@@ -12,6 +11,7 @@ import {
   ReplicaFeatures,
 } from '../../../server/orchestrator/replica-feature.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { taskSpecSchema, workOf } from '../core/task.ts';
 import { tasksOnReplica } from './replica.ts';

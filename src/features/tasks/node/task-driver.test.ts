@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { noSecrets } from '../../../adapters/memory/secrets.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { testRuntime } from '../../../drivers/testing.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import type { FoundInstance, Runtime, RuntimeListener } from '../../../ports/runtime.ts';
+import { noSecrets } from '../../../sim/memory/secrets.ts';
 import { taskSpecSchema, workOf } from '../core/task.ts';
 import type { TaskReport } from '../core/task-messages.ts';
 import { TaskDriver } from './task-driver.ts';

@@ -3,8 +3,8 @@ import { appendFile, mkdtemp, readdir, rename, rm, stat, symlink } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { formatTimestamp, selectLines } from '../../../formats/timed-lines.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { telemetryLimits } from '../core/limits.ts';
 import type { OutputRecord } from '../core/records.ts';
 import { deferred } from '../core/schema.ts';

@@ -1,9 +1,9 @@
 /** upgrade/signed-by-pinned-key */
 
 import { expect, test } from 'vitest';
-import { MemoryDisk } from '../../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { MemoryDisk } from '../../../sim/memory/disk.ts';
+import { MemoryStore } from '../../../sim/memory/store.ts';
 import { createSigningKey, PinnedKey, publicKeyOf, signPackage } from './upgrade-keys.ts';
 
 const createStore = () => new MemoryStore(new MemoryDisk(systemClock));

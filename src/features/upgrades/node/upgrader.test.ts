@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../../../test/rig/until.ts';
 import { textLogger } from '../../../adapters/log-lines/logger.ts';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { Upgrader } from './upgrader.ts';
 
 const ORDER = { version: '0.2.0', package: { sha256: 'a'.repeat(64), bytes: 1 } };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MemoryDisk } from '../../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { MemoryDisk } from '../../../sim/memory/disk.ts';
+import { MemoryStore } from '../../../sim/memory/store.ts';
 import { openAddressCheck } from './address-check.ts';
 
 const store = new MemoryStore(new MemoryDisk(systemClock));

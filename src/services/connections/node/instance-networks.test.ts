@@ -1,7 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { MachineLoop } from '../../../async/machine-loop.ts';
 import type { RunningInstance } from '../../../core/agent/contract.ts';
@@ -14,6 +11,9 @@ import type {
   FirewallListener,
   InstanceRules,
 } from '../../../ports/network-rules.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../../sim/memory/disk.ts';
+import { MemoryStore } from '../../../sim/memory/store.ts';
 import { InstanceNetworks } from './instance-networks.ts';
 
 const GATEWAY = '172.17.0.1';

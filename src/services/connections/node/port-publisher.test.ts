@@ -2,12 +2,12 @@ import { type Duplex, duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { connect as connectSecurely } from 'node:tls';
 import { expect, test, vi } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PortFailure, PublishedPort } from '../../../core/model/messages/publication.ts';
 import { silentLogger } from '../../../ports/logger.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { PortPublisher } from './port-publisher.ts';
 
 const published = (more: Partial<PublishedPort> = {}): PublishedPort => ({

@@ -1,7 +1,6 @@
 /** The relay of a cluster, with the real core of an orchestrator and real tunnels. */
 import { duplexPair } from 'node:stream';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import {
@@ -15,6 +14,7 @@ import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../../../drivers/orchestrator/child-streams.ts';
 import { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { listTargets } from './list-targets.ts';
 import { Relay } from './relay.ts';
 

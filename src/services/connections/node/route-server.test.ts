@@ -7,11 +7,11 @@ import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
 import { Authority, makeAuthority, type ServerIdentity } from '../../../adapters/tls/authority.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { RouteServer } from './route-server.ts';
 
 const HOST = 'shop.example.org';

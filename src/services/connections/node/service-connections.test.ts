@@ -1,10 +1,10 @@
 import { duplexPair } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { KeptTunnel } from '../../../adapters/streams/kept-tunnel.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { TARGET } from '../../../core/model/messages/connections.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { ServiceConnections } from './service-connections.ts';
 import { NO_DIRECTORY } from './site-directory.ts';
 

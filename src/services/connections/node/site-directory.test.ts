@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
-import { MemoryDisk } from '../../../adapters/memory/disk.ts';
-import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
+import { MemoryDisk } from '../../../sim/memory/disk.ts';
+import { MemoryStore } from '../../../sim/memory/store.ts';
 import { SiteDirectory } from './site-directory.ts';
 
 const peer = { node: 'n2', key: 'key', target: 'db-1' };

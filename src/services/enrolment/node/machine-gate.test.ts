@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { enrolmentLimits } from '../core/limits.ts';
 import { listUnapproved } from '../core/state.ts';
 import { MachineGate } from './machine-gate.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import type { ConnectionActivity } from '../../../core/model/spec/self-organising.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { ConnectionCloser } from './connection-closer.ts';
 import { MovedUsers } from './moved-users.ts';
 

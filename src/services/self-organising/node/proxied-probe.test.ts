@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MemoryLatencyProbe } from '../../../adapters/memory/latency-probe.ts';
 import type { UserConnections } from '../../../ports/latency-probe.ts';
+import { MemoryLatencyProbe } from '../../../sim/memory/latency-probe.ts';
 import { ProxiedProbe } from './proxied-probe.ts';
 
 const HERE = 1;

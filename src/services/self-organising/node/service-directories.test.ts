@@ -1,8 +1,8 @@
 /** A replica that leads, with the real core of an orchestrator. */
 import { beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
 import { ServiceDirectories } from './service-directories.ts';
 
 const USER = { address: '203.0.113.7', position: { latitude: 48.14, longitude: 11.58 } };

@@ -1,12 +1,12 @@
 /** The way from the latency probe to the report of an instance, with a real agent. */
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
-import { MemoryLatencyProbe } from '../../../adapters/memory/latency-probe.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { testDriver, testRuntime } from '../../../drivers/testing.ts';
 import type { UserConnections, WatchedInstance } from '../../../ports/latency-probe.ts';
+import { VirtualClock } from '../../../sim/memory/clock.ts';
+import { MemoryLatencyProbe } from '../../../sim/memory/latency-probe.ts';
 
 const ID = 'web-1';
 

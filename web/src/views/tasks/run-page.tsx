@@ -102,7 +102,7 @@ function Parts({ run: { id, parts, state } }: { readonly run: RunView }) {
           keyOf={({ index }) => index}
         />
       </Section>
-      {part && part.node !== '' && may('logs.read', namespaceOfId(id)) && (
+      {part && part.attempt > 0 && part.node !== '' && may('logs.read', namespaceOfId(id)) && (
         <Section title="Logs" actions={<Command words={words} />}>
           {/* While it runs, its cluster knows the node. */}
           <Logs key={chosen} id={part.id} node={part.state === 'RUNNING' ? undefined : part.node} />
