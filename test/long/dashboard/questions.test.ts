@@ -105,10 +105,10 @@ test('debug/every-site-accounted: --parallel 1 takes turns, and failures are nam
 
 test('a shop that lacks a value for the service is named', async () => {
   const { spec } = till('one');
-  // biome-ignore lint/suspicious/noTemplateCurlyInString: a template of Tendril
   const scale = {
     kind: 'Service',
     metadata: { name: 'scale' },
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: a template of Tendril
     spec: { ...spec, env: { ID: '${site.values.ID}' } },
   };
   const ulm = { ...ULM, spec: { ...ULM.spec, values: { ID: '7' } } };
