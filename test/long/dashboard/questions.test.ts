@@ -125,8 +125,8 @@ test('a shop that lacks a value for the service is named', async () => {
 test('the browser searches the logs of an earlier release at all shops', async () => {
   await goTo(page, '#/services/till');
   const dialog = await openDialog(page, 'Search logs');
-  await dialog.getByLabel('Pattern').fill('RELEASE ONE');
-  await pressButton(dialog, 'Search');
+  await dialog.locator('input:focus').fill('RELEASE ONE');
+  await page.keyboard.press('Enter');
   const matches = await dialog.getByRole('region', { name: 'Matches' }).innerText();
   expect(matches.match(/<b>release .*/g)?.sort()).toEqual(
     ['graz', 'jena', 'ulm'].map((shop) => `<b>release one</b> in ${shop}`),

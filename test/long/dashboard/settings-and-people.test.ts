@@ -55,7 +55,7 @@ function untilTill(shop: string, wanted: Record<string, string>): Promise<string
 async function previewValue(button: string, value: string, within = page): Promise<Locator> {
   const dialog = await openDialog(within, button);
   await dialog.getByRole('textbox', { name: 'Value' }).fill(value);
-  await pressButton(dialog, 'Preview');
+  await dialog.page().keyboard.press('Enter');
   return dialog;
 }
 

@@ -1,5 +1,6 @@
 /** Text inputs with a label, for a value in a signal. */
 import type { Signal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
 import { isName, NAME_HINT } from '../../../src/core/base/ids.ts';
 
 interface TextFieldProps {
@@ -10,10 +11,14 @@ interface TextFieldProps {
 }
 
 export function TextField({ label, text, placeholder = '', autofocus = false }: TextFieldProps) {
+  const input = useRef<HTMLInputElement>(null);
+  // `autofocus` has no effect on a form that is loaded into a dialog which is already open.
+  useEffect(() => (autofocus ? input.current?.focus() : undefined), []);
   return (
     <label>
       {label}
       <input
+        ref={input}
         autofocus={autofocus}
         autocapitalize="none"
         spellcheck={false}

@@ -108,6 +108,14 @@ interface KeyFieldsProps {
   readonly onChange: (fields: Partial<TypedKeys>) => void;
 }
 
+/** Most values have one line, where a final line break would go unnoticed. Shift+Enter adds one. */
+function submitOnEnter(event: KeyboardEvent & { currentTarget: HTMLTextAreaElement }): void {
+  const { currentTarget: field, isComposing, key, shiftKey } = event;
+  if (key !== 'Enter' || shiftKey || isComposing || field.value.includes('\n')) return;
+  event.preventDefault();
+  field.form?.requestSubmit();
+}
+
 function KeyFields({ edit, target, typed, onChange }: KeyFieldsProps) {
   const isSecret = target.kind === 'secret';
   const otherKeys = target.requiredKeys?.filter((key) => key !== edit.key) ?? [];
@@ -122,6 +130,7 @@ function KeyFields({ edit, target, typed, onChange }: KeyFieldsProps) {
         autocapitalize="none"
         spellcheck={false}
         value={value}
+        onKeyDown={submitOnEnter}
         onInput={({ currentTarget }) => onInput(currentTarget.value)}
       />
     </label>

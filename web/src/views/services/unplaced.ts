@@ -32,7 +32,9 @@ export interface RefusalGroup {
  * Whether placement has failed for the instance. An instance without a reason does not count,
  * because it is only waiting for the next round of decisions.
  */
-export function isUnplaced({ state, reason, node }: InstanceView): boolean {
+export function isUnplaced({ child, state, reason, node }: InstanceView): boolean {
+  // After a restart, an orchestrator has no report from an offline site, where it may be running.
+  if (reason === `${child} is not connected`) return false;
   const isWaiting =
     state === 'REQUESTED' || state === 'REFUSED' || (state === 'SCHEDULED_CLUSTER' && node === '');
   return isWaiting && reason !== '';
