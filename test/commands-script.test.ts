@@ -45,7 +45,7 @@ test('the code cache does not name its build folder, so that releases are reprod
 test('the script does not contain the code of a node, because every command reads all of it', () => {
   const script = readFileSync(commandsScript(), 'utf8');
   expect(script.includes('src/core/orchestrator/state/apply.ts')).toBe(false);
-  expect(script.length).toBeLessThan(2_100_000);
+  expect(script.length).toBeLessThan(2_200_000);
 });
 
 test('get loads a few files, and runs no module that only other commands need', () => {

@@ -28,6 +28,7 @@ function findUnknownWord(line: string): string | undefined {
   let command: Command = program;
   const options = [...program.options];
   for (let word = words.shift(); word && word !== '--'; word = words.shift()) {
+    if (word === 'help') return undefined; // commander does not list this command
     const sub = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
     if (sub) {
       command = sub;

@@ -203,3 +203,11 @@ export async function runSeed<Name extends SimulationName>(
     throw new Error(`${replayCommand(label, seed)} fails`, { cause });
   }
 }
+
+/** A simulated hour takes several seconds. A scenario has one, and so has `npm run sim`. */
+const IDLE_MS_MAX = 120_000;
+
+export function runShortDeployment(seed: number) {
+  const knobs = deploymentKnobsOf(seed);
+  return runDeployment({ ...knobs, idleMs: Math.min(knobs.idleMs, IDLE_MS_MAX) });
+}

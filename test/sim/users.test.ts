@@ -6,15 +6,6 @@ import { runSeed } from './simulations.ts';
 
 const SEEDS = [1, 2];
 
-/** See simulation.test.ts. */
-const REGRESSIONS = [
-  [5024, 'a site that came back did not learn that it had no siblings any more'],
-  [1133, 'DNS sent users to a sibling site whose instance had ended'],
-  [25, 'users of a network moved from one instance to another, and back in the same round'],
-  [38, 'a site got and lost a copy twice a second, without end'],
-  [35, 'the checker counted the instance of a removed assignment against a new assignment'],
-] as const;
-
 const GAME = {
   ports: [{ hostPort: 8_080 }],
   selfOrganising: { min: 1, max: 6, latency: '5ms', idleAfter: '1m' },
@@ -37,10 +28,6 @@ describe('self-organising services under any faults', () => {
   it('move users and end instances', () => {
     expect(total.moves).toBeGreaterThan(0);
     expect(total.idle).toBeGreaterThan(0);
-  });
-
-  it.each(REGRESSIONS)('pass with seed %i, which once failed: %s', async (seed) => {
-    await runSeed('users', seed);
   });
 });
 

@@ -161,7 +161,7 @@ test('a typed manifest survives Escape, Back, a reload and an expired session', 
   const dialog = await openDialog(page, 'Apply a file');
   expect(await readManifest(dialog)).not.toContain(typed);
 
-  // Whoever signs in next with other rights must not see it.
+  // A user with other rights must not see it.
   await pasteManifest(dialog, typed);
   await expire(await fleet.token('root', 'viewer'));
   expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain('half written');
