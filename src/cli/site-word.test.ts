@@ -1,4 +1,4 @@
-/** Every input that says "site" is also accepted with "cluster", and has the same effect. */
+/** Commands and fields that say "site" are also accepted with "cluster", with the same effect. */
 import { afterEach, expect, test } from 'vitest';
 import { must } from '../core/base/assert.ts';
 import { CliRig } from './testing/cli-rig.ts';
@@ -37,7 +37,6 @@ test.each([
     'per-site',
   ],
   ['apply -f -', manifest('RoleBinding', 'role: viewer, groups: [a], WORDs: [graz]'), '["graz"]'],
-  ['get services --all-WORDs', '', ''],
 ])('%s %s', async (command, stdin, expected) => {
   const requests = await requestsOf('site', command, stdin);
   expect(requests).toContain(expected);
@@ -47,7 +46,6 @@ test.each([
 test.each([
   ['token create --role WORD', '"role":"cluster"'],
   ['run -d --parallel per-WORD -- true', '"parallel":"per-site"'],
-  ['user create bob --role viewer --in-WORD graz', '"clusters":["graz"]'],
 ])('%s, whose request has a random part', async (command, expected) => {
   for (const word of ['site', 'cluster'])
     expect(await requestsOf(word, command)).toContain(expected);

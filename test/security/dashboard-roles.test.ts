@@ -68,10 +68,13 @@ test('a developer works in her namespace, and nothing is refused', async () => {
   ).toEqual([]);
   const [instance] = await site.running('root', 'web.shop', 1);
   expect(await buttonsAt(page, '#/services/web.shop', `#/instances/${instance?.id}`)).toEqual([
+    'Search logs',
+    'Run a command',
     'Scale',
     'Restart',
     'Stop',
     'Edit',
+    'Delete',
     'Terminal',
     'Migrate',
   ]);

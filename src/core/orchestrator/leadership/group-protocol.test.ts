@@ -88,7 +88,7 @@ test.each([
 });
 
 test('a kind or a request without a version does not pass the gate', () => {
-  expect(() => sinceOfRequest({ ...CONFIG, kind: 'NewKind' })).toThrow('NewKind');
+  expect(() => sinceOfRequest({ ...CONFIG, kind: 'newKind' })).toThrow('newKind');
   expect(() => sinceOfRequest({ type: 'newRequest' } as unknown as ClientRequest)).toThrow();
 });
 

@@ -290,7 +290,7 @@ export class ReconcileQueue {
         ...context,
         findPlace: context.tryPlace,
         findPreemption: () => null,
-        mayAddInstance: () => true, // the log checks the quota
+        mayAddInstance: () => explainNoRoom(this.#state, service) === null,
       }),
     );
     this.#searches.endRound();
