@@ -53,6 +53,8 @@ function regularExpressionsOf(file: ParsedFile): { at: string; pattern: RegExp }
       return { at: at(), pattern: new RegExp(node.regex.pattern, node.regex.flags) };
     const isCall = node.type === 'NewExpression' || node.type === 'CallExpression';
     if (!isCall || textOf(file, node.callee) !== 'RegExp') return [];
+    // Taking its source checks the syntax of an expression, and never runs it.
+    if (file.text.startsWith('.source', node.end)) return [];
     return { at: at(), pattern: evaluate(file, node) as RegExp };
   });
 }

@@ -14,7 +14,7 @@ const refusalAt = (limit: string) => ({
 const FULL = refusalAt('9 MiB');
 const ACCEPTED = { ok: true };
 
-// test/faults/large-state.test.ts fills a namespace at the real limit.
+// test/long/replicas/large-state.test.ts fills a namespace at the real limit.
 beforeAll(() => setLimits({ namespaceStoredBytes: 12 * 2 ** 20, storedBytes: 32 * 2 ** 20 }));
 
 function createRoot(...namespaces: string[]): TestOrchestrator {

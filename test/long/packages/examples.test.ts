@@ -1,4 +1,4 @@
-/** The examples of `npm start` that take minutes or need OpenCV. See also faults/demo.test.ts. */
+/** The examples of `npm start` that take minutes or need OpenCV. See also demo.test.ts. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';

@@ -1,2 +1,2 @@
 /** More rounds of random faults among replicas. */
-import '../../faults/replicas-chaos.test.ts';
+import './replicas-chaos.test.ts';

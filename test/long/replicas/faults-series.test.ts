@@ -1,2 +1,2 @@
 /** More rounds of each fault of a replica. */
-import '../../faults/replicas-faults.test.ts';
+import './replicas-faults.test.ts';

@@ -1,2 +1,2 @@
 /** The other ways to partition replicas. */
-import '../../faults/replicas-partition.test.ts';
+import './replicas-partition.test.ts';

@@ -7,9 +7,9 @@ import type { ExecSite } from '../core/exec-sites.ts';
 import type { SiteEvent, SiteExit } from '../core/site-events.ts';
 import { parseFrame, readFrames, sendHeartbeat } from '../formats/debug-frames.ts';
 
-/** JSON takes up to six bytes for a character, and an event has to fit into one frame. */
-const LINE_LENGTH = Math.floor(limits.debugFrameBytes / 8);
-const LINE_PIECE = new RegExp(`.{1,${LINE_LENGTH}}`, 'gsu');
+/** JSON takes up to six bytes for a character, and an event has to fit `debugFrameBytes`. */
+const LINE_LENGTH = 32_000;
+const LINE_PIECE = /.{1,32000}/gsu;
 
 export interface SiteCommandComponents {
   readonly clock: Clock;

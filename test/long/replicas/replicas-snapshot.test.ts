@@ -2,8 +2,8 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import { type Group, startGroup } from '../rig/group.ts';
+import { serviceSchema } from '../../../src/core/model/spec/service.ts';
+import { type Group, startGroup } from '../../rig/group.ts';
 
 /** Of 250 kB each: 40 MB, more than the log keeps, so that a new replica needs the snapshot. */
 const SCRIPTS = 160;

@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { pause, print, repeat, unikernel } from '../rig/unikernels.ts';
+import { type Deployment, startDeployment } from '../../rig/deployment.ts';
+import { pause, print, repeat, unikernel } from '../../rig/unikernels.ts';
 
 let site: Deployment;
 beforeAll(async () => {

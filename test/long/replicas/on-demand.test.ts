@@ -3,11 +3,11 @@
  * processes.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { allPaused } from '../rig/paused.ts';
-import { rawRequest } from '../rig/raw-request.ts';
-import { ReplicaClient } from '../rig/replica-client.ts';
+import { serviceSchema } from '../../../src/core/model/spec/service.ts';
+import { type Deployment, startDeployment } from '../../rig/deployment.ts';
+import { allPaused } from '../../rig/paused.ts';
+import { rawRequest } from '../../rig/raw-request.ts';
+import { ReplicaClient } from '../../rig/replica-client.ts';
 
 const NAMES = ['root', 'n2', 'n3'] as const;
 let site: Deployment;

@@ -4,9 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { freePort } from '../rig/free-port.ts';
-import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest, SERVE_HTTP } from '../rig/guests.ts';
+import { type Deployment, startDeployment } from '../../rig/deployment.ts';
+import { freePort } from '../../rig/free-port.ts';
+import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest, SERVE_HTTP } from '../../rig/guests.ts';
 
 let site: Deployment;
 beforeAll(async () => {

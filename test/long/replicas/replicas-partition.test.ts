@@ -2,13 +2,13 @@
  * Three voters, each in its own network, and links that drop every packet; real processes.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import type { InstanceView } from '../../src/core/model/views/views.ts';
-import { type Group, startGroup } from '../rig/group.ts';
-import type { InstanceProcess } from '../rig/instance-processes.ts';
-import { Network } from '../rig/network.ts';
-import { series } from '../rig/series.ts';
-import type { Writers } from '../rig/writers.ts';
+import { serviceSchema } from '../../../src/core/model/spec/service.ts';
+import type { InstanceView } from '../../../src/core/model/views/views.ts';
+import { type Group, startGroup } from '../../rig/group.ts';
+import type { InstanceProcess } from '../../rig/instance-processes.ts';
+import { Network } from '../../rig/network.ts';
+import { series } from '../../rig/series.ts';
+import type { Writers } from '../../rig/writers.ts';
 
 let network: Network;
 let group: Group;

@@ -2,11 +2,11 @@
  * Three voters under load: one at a time is killed, hangs or is restarted; real processes.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views/views.ts';
-import { type Group, startGroup } from '../rig/group.ts';
-import type { InstanceProcess } from '../rig/instance-processes.ts';
-import { series } from '../rig/series.ts';
-import type { Writers } from '../rig/writers.ts';
+import type { InstanceView } from '../../../src/core/model/views/views.ts';
+import { type Group, startGroup } from '../../rig/group.ts';
+import type { InstanceProcess } from '../../rig/instance-processes.ts';
+import { series } from '../../rig/series.ts';
+import type { Writers } from '../../rig/writers.ts';
 
 // The limit of a hang. On a busy machine, ten rounds take more than the usual two minutes.
 vi.setConfig({ testTimeout: 600_000 });

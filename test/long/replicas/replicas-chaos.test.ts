@@ -3,12 +3,12 @@
  * their own. TENDRIL_TEST_SEED=N chooses other faults.
  */
 import { describe, expect, test } from 'vitest';
-import { chance, Prng, pick } from '../../src/core/base/prng.ts';
-import type { LeadershipMode } from '../../src/core/model/views/replicas.ts';
-import { type Group, startGroup } from '../rig/group.ts';
-import { Network } from '../rig/network.ts';
-import { series } from '../rig/series.ts';
-import type { Writers } from '../rig/writers.ts';
+import { chance, Prng, pick } from '../../../src/core/base/prng.ts';
+import type { LeadershipMode } from '../../../src/core/model/views/replicas.ts';
+import { type Group, startGroup } from '../../rig/group.ts';
+import { Network } from '../../rig/network.ts';
+import { series } from '../../rig/series.ts';
+import type { Writers } from '../../rig/writers.ts';
 
 const SEED = Number(process.env.TENDRIL_TEST_SEED ?? 1);
 

@@ -3,10 +3,10 @@ import { rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { must } from '../../src/core/base/assert.ts';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { Network, type NetworkHost } from '../rig/network.ts';
-import { NetworkUser, SERVICE_FOR_USERS } from '../rig/network-user.ts';
+import { must } from '../../../src/core/base/assert.ts';
+import { type Deployment, startDeployment } from '../../rig/deployment.ts';
+import { Network, type NetworkHost } from '../../rig/network.ts';
+import { NetworkUser, SERVICE_FOR_USERS } from '../../rig/network-user.ts';
 
 const POSITIONS: Readonly<Record<string, string>> = {
   'city-1': '48.137,11.575',

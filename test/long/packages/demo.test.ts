@@ -15,10 +15,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { startDockerRig } from '../rig/docker.ts';
-import { until } from '../rig/until.ts';
+import { startDockerRig } from '../../rig/docker.ts';
+import { until } from '../../rig/until.ts';
 
-const CHECKOUT = join(import.meta.dirname, '../..');
+const CHECKOUT = join(import.meta.dirname, '../../..');
 const BOUND_MS = 150_000;
 
 let place = '';

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Deployment } from '../rig/deployment.ts';
-import { Group } from '../rig/group.ts';
-import { ensureBuilt } from '../rig/tendril-process.ts';
+import { Deployment } from '../../rig/deployment.ts';
+import { Group } from '../../rig/group.ts';
+import { ensureBuilt } from '../../rig/tendril-process.ts';
 
 const run = promisify(execFile);
 const SIZE = '24m';

@@ -1,7 +1,7 @@
 /** An orchestrator whose log is in a real etcd. test/long has outages of both. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Etcd, logFlagsOf } from '../rig/etcd.ts';
-import { type Group, startGroup } from '../rig/group.ts';
+import { Etcd, logFlagsOf } from '../../rig/etcd.ts';
+import { type Group, startGroup } from '../../rig/group.ts';
 
 let etcd: Etcd;
 let group: Group;

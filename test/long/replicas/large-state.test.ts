@@ -2,9 +2,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { must } from '../../src/core/base/assert.ts';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { Team } from '../rig/two-teams.ts';
+import { must } from '../../../src/core/base/assert.ts';
+import { type Deployment, startDeployment } from '../../rig/deployment.ts';
+import { Team } from '../../rig/two-teams.ts';
 
 const WAIT_MS = 60_000;
 let edge: Deployment;
