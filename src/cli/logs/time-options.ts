@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../core/base/duration.ts';
 
-const UNIT = /(\d+(?:\.\d+)?) ?(?:(s)ec(?:ond)?s?|(m)in(?:ute)?s?|(h)(?:ou)?rs?|(d)ays?|(w)eeks?)/g;
+const UNIT = /(\d) ?(?:(s)ec(?:ond)?s?|(m)in(?:ute)?s?|(h)(?:ou)?rs?|(d)ays?|(w)eeks?)/g;
 const DAY = /^(today|yesterday|(\d{4})-(\d\d)-(\d\d))(?:[t ]|$)/;
 const TIME = /^(\d\d?):(\d\d)(?::(\d\d)(\.\d+)?)? ?(z|utc|([+-])([01]\d)(?::?([0-5]\d))?)?$/;
 
@@ -21,7 +21,7 @@ function parseAgoMs(text: string): number | null {
   const short = text
     .replace(/^-| ago$/g, '')
     .replace(UNIT, '$1$2$3$4$5$6')
-    .replace(/(\d+(?:\.\d+)?) ?w/, (_, weeks) => `${Number(weeks) * 7}d`)
+    .replace(/(?<![\d.])([\d.]{1,9}) ?w/, (_, weeks) => `${Number(weeks) * 7}d`)
     .replace(/(?<=[a-z]) | (?=[a-z])/g, '');
   return parseDurationMs(short);
 }
