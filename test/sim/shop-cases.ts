@@ -1,7 +1,7 @@
 /**
  * Rounds of the shop simulation, each with the edits that bring back a bug that Tendril once had,
  * or that break an invariant of applications. test/sim/shops.test.ts shows that the rounds pass,
- * and test/broken/broken-shops.test.ts that they fail with the edits.
+ * and test/long/fleet/broken-shops.test.ts that they fail with the edits.
  */
 import type { ShopKnobs } from '../../src/sim/shops/shop-knobs.ts';
 import type { RoundPlan } from '../../src/sim/shops/steps.ts';

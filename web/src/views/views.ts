@@ -92,7 +92,7 @@ const BY_ADDRESS: Readonly<Record<string, DashboardView>> = {
   settings: {
     title: 'Site settings',
     menu: { group: 'Manage', icon: 'sites' },
-    needs: ['nodes.read'],
+    needs: ['configs.read', 'system.write'],
     List: lazyPage((pages) => pages.SettingsPage),
   },
   configs: {

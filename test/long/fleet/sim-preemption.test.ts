@@ -1,12 +1,12 @@
 /** Priority and preemption in a tree (ADR 0035), in virtual time. */
 import { describe, expect, it } from 'vitest';
-import { must } from '../../src/core/base/assert.ts';
-import { CodedError } from '../../src/core/model/errors.ts';
-import type { ClientRequest } from '../../src/core/model/requests.ts';
-import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
-import { specOf } from '../sim/scenario.ts';
-import { cpu, Tree, VOLUME } from '../sim/seeded/preemption.ts';
-import { runSeed } from '../sim/simulations.ts';
+import { must } from '../../../src/core/base/assert.ts';
+import { CodedError } from '../../../src/core/model/errors.ts';
+import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
+import { specOf } from '../../sim/scenario.ts';
+import { cpu, Tree, VOLUME } from '../../sim/seeded/preemption.ts';
+import { runSeed } from '../../sim/simulations.ts';
 
 const perSite = (cores: number, VERSION: string, more: object = {}) =>
   cpu(cores, { replicas: 'per-site', env: { VERSION }, ...more });

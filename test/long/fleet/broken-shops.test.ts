@@ -1,10 +1,10 @@
 /** Programs that each lack one fix for shops. The simulation of the shops has to find each. */
 import { expect, it } from 'vitest';
-import { firstFound, loadBroken, seedsUpTo } from '../sim/broken-program.ts';
-import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from '../sim/shop-cases.ts';
+import { firstFound, loadBroken, seedsUpTo } from '../../sim/broken-program.ts';
+import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from '../../sim/shop-cases.ts';
 
 it.each(Object.entries(SHOP_CASES))('finds the bug without which %s', async (_, shopCase) => {
-  const { runShopSeed } = await loadBroken<typeof import('../../src/sim/shops/shop-run.ts')>(
+  const { runShopSeed } = await loadBroken<typeof import('../../../src/sim/shops/shop-run.ts')>(
     'src/sim/shops/shop-run.ts',
     ...shopCase.reverts,
   );

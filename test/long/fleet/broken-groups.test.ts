@@ -5,9 +5,9 @@
  * TENDRIL_TEST_SEEDS=2000 searches for it.
  */
 import { expect, it } from 'vitest';
-import type { LeadershipMode } from '../../src/core/model/views/replicas.ts';
-import type { GroupKnobs } from '../../src/sim/group/group-knobs.ts';
-import { firstFound, loadBroken, type SourceFault } from '../sim/broken-program.ts';
+import type { LeadershipMode } from '../../../src/core/model/views/replicas.ts';
+import type { GroupKnobs } from '../../../src/sim/group/group-knobs.ts';
+import { firstFound, loadBroken, type SourceFault } from '../../sim/broken-program.ts';
 
 interface BrokenGroup extends SourceFault {
   readonly rule: string;
@@ -66,7 +66,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: '!request.isRead || (await group.log.confirmRead())',
     replace: 'true',
     mode: 'standing',
-    seed: 501,
+    seed: 587,
     caught: /serves a stale read/,
   },
   'starts no election for a request': {
@@ -81,7 +81,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
 };
 
 it.each(Object.entries(BROKEN_GROUPS))('a group that %s is found', async (_, broken) => {
-  const { runFramedGroup } = await loadBroken<typeof import('../sim/framed-group.ts')>(
+  const { runFramedGroup } = await loadBroken<typeof import('../../sim/framed-group.ts')>(
     'test/sim/framed-group.ts',
     broken,
   );
