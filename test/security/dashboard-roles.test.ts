@@ -119,7 +119,13 @@ test('a provider sees machines, and nothing of their users', async () => {
     '#/@ulm/nodes/ulm-1',
     '#/services',
   ];
-  expect(await buttonsAt(page, ...views)).toEqual(['Revoke', 'Remove', 'Apply a file', 'Drain']);
+  expect(await buttonsAt(page, ...views)).toEqual([
+    'Revoke',
+    'Remove',
+    'Apply a file',
+    'Create a token',
+    'Drain',
+  ]);
   await page.getByText('Your roles do not allow this view').waitFor();
   expect(refused).toEqual([]);
   await page.close();
