@@ -338,7 +338,12 @@ test('shows an application with its sites and history, and operates it as a whol
 
   await rowsWith(page, 'services', 'shop-till').getByRole('link').click();
   await page.getByRole('table', { name: 'versions' }).waitFor();
-  expect(await page.locator('.page-head button').allTextContents()).toEqual(['Restart', 'Stop']);
+  expect(await page.locator('.page-head button').allTextContents()).toEqual([
+    'Search logs',
+    'Run a command',
+    'Restart',
+    'Stop',
+  ]);
   await page.locator('.facts').getByRole('link', { name: 'shop' }).click();
   await untilCurrent(2);
 
@@ -357,7 +362,7 @@ test('shows an application with its sites and history, and operates it as a whol
   const viewer = await browser.open(target, { viewport: PHONE });
   await goTo(viewer, '#/applications/shop');
   await viewer.getByRole('heading', { name: 'History' }).waitFor();
-  expect(await viewer.locator('.page-head button').count()).toBe(0);
+  expect(await viewer.locator('.page-head button').allTextContents()).toEqual(['Search logs']);
   await viewer.close();
 
   await confirmAction(await openDialog(page, 'Delete'));

@@ -21,7 +21,7 @@ export function InstanceActions({ instance }: { readonly instance: InstanceView 
   return (
     <>
       {mayRun && may('instances.exec', namespace) && <TerminalButton name={id} />}
-      {typeof replicas === 'number' && may('services.write', namespace) && (
+      {typeof replicas !== 'string' && may('services.write', namespace) && (
         <DialogButton label="Migrate">
           {(close) => <MigrateDialog instance={instance} onClose={close} />}
         </DialogButton>
