@@ -85,7 +85,7 @@ test('a token that expires leads to the form, and a new one back to the view', a
   await page.getByRole('button', { name: 'Sign out' }).click();
   await page.getByLabel('Token').fill('not-a-token');
   await page.keyboard.press('Enter');
-  await page.getByRole('alert').getByText('A valid token is required').waitFor();
+  await page.getByRole('alert').getByText('This is not a complete token').waitFor();
 
   await signIn(page, (await site.api('root').createToken({ role: 'viewer', ttl: '10s' })).token);
   await page

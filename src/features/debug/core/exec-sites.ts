@@ -2,10 +2,12 @@
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { matches, type Selector } from '../../../core/model/selector.ts';
 import { joinSitePath, splitSitePath } from '../../../core/model/sites/site-path.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { declaredSite } from '../../../services/sites/core/declared-sites.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
-import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts';
+import { problemsOfSites } from '../../../services/values/core/child-specs.ts';
 import type { DebugCandidates } from './debug-targets.ts';
 
 export interface ExecSite {
@@ -32,17 +34,13 @@ export function findExecSites(
     const isReached = below === '' || index.statusOf(path)?.contact === 'online';
     found.set(path, isReached && observations.hasSession(child));
   };
-  for (const { child, leaving, place, service } of instances) {
+  for (const instance of instances) {
+    const { child, leaving, place } = instance;
     const host = child ?? place;
     if (host === undefined || leaving !== null) continue;
     if (state.children.get(host)?.record.kind === 'cluster')
-      for (const path of findBelow(index, host, service)) addBelow(path);
+      for (const path of findBelow(context, host, instance)) addBelow(path);
     else found.set('', found.get('') || child === null || observations.hasSession(host));
-  }
-  for (const key of new Set(instances.map(({ service }) => service))) {
-    const service = state.services.get(key);
-    for (const [path] of service ? findSkippedSites(state, service) : [])
-      if (path.includes('/')) addBelow(path);
   }
   return [...found]
     .map(([path, isOnline]) => ({ path, name: path || state.name, isOnline }))
@@ -51,13 +49,18 @@ export function findExecSites(
 }
 
 /** A site whose report omits some of its services counts, so that it is not skipped silently. */
-function findBelow(index: SiteIndex, child: string, key: string): string[] {
-  const { level, name } = splitServiceKey(key);
-  const paths = [...index.statusesOf(child)].flatMap(([below, { overview }]) => {
+function findBelow(context: ViewContext, child: string, instance: InstanceRecord): string[] {
+  const { state } = context;
+  const { level, name } = splitServiceKey(instance.service);
+  const spec = state.specOf(instance);
+  const lacksInput = (path: string) =>
+    isForEachPlace(spec) && problemsOfSites(spec).has(declaredSite(state, path) ? path : '');
+  const paths = [...context.local(SiteIndex).statusesOf(child)].flatMap(([below, { overview }]) => {
     const { counts, services } = overview;
     const path = joinSitePath(child, below);
     const levelThere = level + path.split('/').length;
     const mayRun =
+      lacksInput(path) ||
       counts.services > services.length ||
       services.some((one) => one.name === name && one.level === levelThere && one.wanted > 0);
     return counts.nodes > 0 && mayRun ? path : [];
