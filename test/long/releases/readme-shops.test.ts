@@ -97,17 +97,18 @@ test.each([
 test("the README's Compose file gives each shop a till and a database", {
   timeout: 600_000,
 }, async () => {
-  await succeeds(fleet.cli('--context', 'root', 'delete', 'service', 'till', '--yes'));
   const [, text = ''] =
     /```yaml\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
   const file = join(fleet.directory, 'compose.yaml');
-  await writeFile(file, text.replace(TILL_IMAGE, `${TILL_IMAGE}\n    command: httpd -f -p 8080`));
+  const runnable = text.replace(TILL_IMAGE, `${TILL_IMAGE}\n    command: httpd -f -p 8080`);
+  // The till of the manifest has the port 8080.
+  await writeFile(file, runnable.replace('8080:', '8081:'));
   await succeeds(fleet.cli('--context', 'root', 'apply', '-f', file, '--per-site', '--wait'));
   for (const shop of SHOPS) {
     const psql = ['psql', '-U', 'postgres', '-qAtc', 'select 6 * 7'];
     const ask = () => succeeds(fleet.cli('--context', shop, 'exec', 'shop/till', '--', ...psql));
     expect(await fleet.until(`the database in ${shop} responds`, ask, BOUND_MS)).toBe('42\n');
-    const url = `http://${fleet.node(shop).place?.address}:8080/etc/passwd`;
+    const url = `http://${fleet.node(shop).place?.address}:8081/etc/passwd`;
     expect(await runOnLan('busybox', 'wget', '-qO-', url)).toContain('postgres');
   }
 });
