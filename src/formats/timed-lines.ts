@@ -18,6 +18,8 @@ export interface TimedLine {
   readonly atMs: number;
   /** Without the line feed. */
   readonly text: string;
+  /** Set if the next one is the rest of the same line. */
+  readonly continues?: true;
 }
 
 export function isGap({ text }: TimedLine): boolean {
@@ -39,11 +41,14 @@ export async function* parseTimedLines(
       const bytes = chunk.subarray(at, at + limits.logLineBytes);
       const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n');
       rest = lines.pop() ?? '';
+      const parsed = lines.map(parse);
       if (rest.length > TIMESTAMP_BYTES + limits.logLineBytes) {
-        lines.push(rest);
-        rest = rest.slice(0, TIMESTAMP_BYTES);
+        // One character stays, so that every line has a last piece.
+        const last = [...rest.slice(-2)].at(-1) ?? '';
+        parsed.push({ ...parse(rest.slice(0, -last.length)), continues: true });
+        rest = rest.slice(0, TIMESTAMP_BYTES) + last;
       }
-      yield lines.map(parse);
+      yield parsed;
     }
   if (rest.length > TIMESTAMP_BYTES) yield [parse(rest)];
 }

@@ -2,11 +2,11 @@
  * Selects the lines of a node's output that match a pattern and a time range.
  *
  *  - logs/never-stalls: All filters of a node take turns, and after each turn the node has as
- *    much time for its other work. A turn exceeds `TURN_MS` by at most one test of a window.
+ *    much time for its other work. A turn exceeds `TURN_MS` by at most one step of a pattern.
  */
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { sleep } from '../../async/sleep.ts';
-import type { LinePattern } from '../../formats/line-pattern.ts';
+import type { LinePattern, LineScan } from '../../formats/line-pattern.ts';
 import { isGap, parseTimedLines, type TimedLine } from '../../formats/timed-lines.ts';
 import type { Clock } from '../../ports/clock.ts';
 
@@ -32,9 +32,10 @@ export class LineFilter {
     timed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     criteria: LineCriteria,
   ): AsyncGenerator<TimedLine[]> {
+    const selection = new Selection(criteria);
     for await (const lines of parseTimedLines(timed)) {
       const selected: TimedLine[] = [];
-      const steps = selectInSteps(lines, criteria, selected);
+      const steps = selection.selectInSteps(lines, selected);
       for (let isDone = false; !isDone;) {
         if (criteria.signal.aborted) return;
         isDone = await this.#turns.run(() => this.#takeTurn(steps, criteria.signal));
@@ -53,27 +54,43 @@ export class LineFilter {
   }
 }
 
-function* selectInSteps(
-  lines: readonly TimedLine[],
-  { pattern, sinceMs = 0, untilMs = Number.POSITIVE_INFINITY }: LineCriteria,
-  selected: TimedLine[],
-): Generator<void> {
-  for (const line of lines) {
-    if (line.atMs < sinceMs) continue;
-    // A gap stands for output from before its time, which may be in the range.
-    if (isGap(line) || (line.atMs <= untilMs && (!pattern || (yield* matches(pattern, line.text)))))
-      selected.push(line);
-  }
-}
+class Selection {
+  readonly #criteria: LineCriteria;
+  /** Set while a line is read in several steps or pieces. */
+  #scan: LineScan | null = null;
+  /** The previous piece of that line, unless it is selected. A match may begin there. */
+  #held: TimedLine[] = [];
 
-function* matches(pattern: LinePattern, line: string): Generator<void, boolean> {
-  // A terminal ends lines with a carriage return, before which `$` would not match.
-  const text = line.endsWith('\r') ? line.slice(0, -1) : line;
-  const { windowLength } = pattern;
-  // The windows of a long line overlap, so a match of up to half a window is never missed.
-  for (let from = 0; ; from += Math.ceil(windowLength / 2)) {
-    const isMatch = pattern.test(text.slice(from, from + windowLength));
-    yield;
-    if (isMatch || from + windowLength >= text.length) return isMatch;
+  constructor(criteria: LineCriteria) {
+    this.#criteria = criteria;
+  }
+
+  *selectInSteps(lines: readonly TimedLine[], selected: TimedLine[]): Generator<void> {
+    const { pattern, sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = this.#criteria;
+    for (const line of lines) {
+      // A gap stands for output from before its time, which may be in the range.
+      if (line.atMs < sinceMs || (line.atMs > untilMs && !isGap(line))) continue;
+      const isSelected = !pattern || (yield* this.#matches(pattern, line)) || isGap(line);
+      if (isSelected) selected.push(...this.#held, line);
+      this.#held = line.continues && !isSelected ? [line] : [];
+    }
+  }
+
+  *#matches(pattern: LinePattern, { continues, text: all }: TimedLine): Generator<void, boolean> {
+    // A terminal ends lines with a carriage return, before which `$` would not match.
+    const text = !continues && all.endsWith('\r') ? all.slice(0, -1) : all;
+    const { stepLength } = pattern;
+    if (!this.#scan && !continues && text.length <= stepLength) {
+      yield;
+      return pattern.test(text);
+    }
+    const scan = this.#scan ?? pattern.scan();
+    this.#scan = continues ? scan : null;
+    for (let from = 0; ; from += stepLength) {
+      yield;
+      const isLast = from + stepLength >= text.length;
+      const isMatch = scan.read(text.slice(from, from + stepLength), isLast && !continues);
+      if (isMatch || isLast) return isMatch;
+    }
   }
 }
