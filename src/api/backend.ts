@@ -53,9 +53,14 @@ export interface Backend {
   resource(kind: ResourceKind, name: string): ResourceView | null;
   /**
    * Seals the secrets in a user's declaration. Call this first, because all other methods expect
-   * its result. Throws `unavailable` if this replica lacks the key.
+   * its result. Throws `unavailable` if this replica lacks the key. For `isRenewed`, see
+   * secrets/no-guess-is-confirmed.
    */
-  seal(kind: ResourceKind, declaration: Declaration): Declaration;
+  seal(
+    kind: ResourceKind,
+    declaration: Declaration,
+    isRenewed: (key: string) => boolean,
+  ): Declaration;
   /** A resource as its manifest declared it. The result may contain secrets, so never show it. */
   unseal(kind: ResourceKind, name: string): CurrentDeclaration;
   /** The values and secrets that each of these sites gets. */

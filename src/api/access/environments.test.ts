@@ -111,3 +111,23 @@ test('a hidden value is never written back', async () => {
     message: expect.stringContaining('was hidden from you'),
   });
 });
+
+test('secrets/no-guess-is-confirmed', async () => {
+  rig.backend.principals.set(VIEWER, userWith(['secrets.read', 'secrets.write']));
+  const secret = (data: object) => ({ ...service('pay', {}), kind: 'Secret', spec: { data } });
+  const set = async (PIN: string, query = '') => {
+    const options = { method: 'POST', body: { keys: { PIN } }, token: VIEWER };
+    return (await call(rig, `/v1/secrets/pay/keys${query}`, options)).json;
+  };
+  const preview = async (PIN: string) =>
+    (await apply(secret({ PIN, USER: 'till' }), '?dryRun=true', VIEWER)).json;
+  await apply(secret({ PIN: '1234', USER: 'till' }));
+  expect(await preview('1234')).toEqual(await preview('0000'));
+  const wrong = await set('0000', '?dryRun=true');
+  expect(wrong.items[0].after.spec.data).toEqual({ PIN: 'a new value', USER: null });
+  expect(await set('1234', '?dryRun=true')).toEqual(wrong);
+  expect((await set('1234')).items[0].effect).toBe('changed');
+  // An administrator's file still changes nothing.
+  const { json } = await apply(secret({ PIN: '1234', USER: 'till' }));
+  expect(json.items[0].effect).toBe('unchanged');
+});

@@ -237,8 +237,13 @@ export class UserBackend implements Omit<Backend, Internal> {
     return request;
   }
 
-  seal(kind: ResourceKind, declaration: Declaration) {
-    return this.#writing(kind, declaration.name).seal(kind, declaration);
+  /** `isWritten` tells the keys that the user has sent from those that were `unseal`ed. */
+  seal(kind: ResourceKind, declaration: Declaration, isWritten = (_key: string) => true) {
+    const scope = scopeOfName(declaration.name);
+    // Whoever can run a program can print a secret (secrets/no-guess-is-confirmed).
+    const canRead = this.may('services.write', scope) || this.may('tasks.write', scope);
+    const isRenewed = (key: string) => !canRead && isWritten(key);
+    return this.#writing(kind, declaration.name).seal(kind, declaration, isRenewed);
   }
 
   unseal(kind: ResourceKind, name: string) {

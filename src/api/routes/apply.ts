@@ -64,18 +64,20 @@ function applyRoute(api: Api): void {
 
 interface ApplyTerms extends z.output<typeof applyQuerySchema> {
   readonly key: string | undefined;
+  /** Set if the user has sent only some keys of the resource. */
+  readonly isWritten?: (key: string) => boolean;
 }
 
 /** Parses and checks the manifests, and previews or applies them as one change. */
 export async function applyManifests(
   { backend, trace }: FastifyRequest,
   inputs: readonly unknown[],
-  { basis, dryRun, key }: ApplyTerms,
+  { basis, dryRun, isWritten, key }: ApplyTerms,
 ): Promise<ApplyResponse> {
   const written = readResources(backend, inputs);
   const resources = await admit(backend, written);
   await nextTurn(); // completing and applying a project for many sites each take a while
-  const file = new ResourceFile(backend, inOrder(resources), written);
+  const file = new ResourceFile(backend, inOrder(resources), written, isWritten);
   const response = dryRun ? await file.preview() : await file.apply(basis, key);
   // The status is 200 even if a resource is refused, so the trace needs the error code.
   const code = response.items.find(({ error }) => error)?.error?.code;

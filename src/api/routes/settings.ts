@@ -92,6 +92,7 @@ async function changeKeys(
       dryRun,
       basis: previewed ?? current.basis,
       key: sentKey && `${sentKey}#${attempt}`,
+      isWritten: (key: string) => Object.hasOwn(change.keys, key),
     };
     try {
       const response = await applyManifests(request, [manifest], terms);

@@ -9,6 +9,7 @@ import { type Identity, type Principal, principalOfRole } from '../../core/acces
 import { must } from '../../core/base/assert.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
+import { textHash } from '../../core/base/text-hash.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
 import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
@@ -69,7 +70,11 @@ export const VIEWER = 'viewer-token';
 export const WORKER = 'worker-token';
 
 /** Seals nothing, so a test finds a value that the API shows. */
-const READABLE: SecretCipher = { seal: (text) => text, open: (text) => text, digest: () => '' };
+const READABLE: SecretCipher = {
+  seal: (text) => text,
+  open: (text) => text,
+  digest: (text) => String(textHash([text])),
+};
 
 const NO_USAGE = { lastReadingMs: null, retentionMs: 86_400_000, use: null };
 
@@ -144,8 +149,9 @@ export class MemoryBackend implements Backend {
     return kind === serviceKind ? this.service(name) : kind.view(name, this.#core.viewContext(0));
   }
 
-  seal(kind: ResourceKind, declaration: Declaration): Declaration {
-    return kind.seal ? kind.seal(declaration, READABLE) : declaration;
+  seal(kind: ResourceKind, declaration: Declaration, isRenewed: (key: string) => boolean) {
+    const spec = this.#core.state.resource(kind.kind, declaration.name)?.spec;
+    return kind.seal?.(declaration, READABLE, { spec, isRenewed }) ?? declaration;
   }
 
   unseal(kind: ResourceKind, name: string): CurrentDeclaration {

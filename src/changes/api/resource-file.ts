@@ -36,11 +36,18 @@ export class ResourceFile {
   /** About the projects that a Site or a ValueSet changes. They go to the first of these. */
   readonly #projectWarnings = new Set<string>();
 
-  /** `written` has the manifests before features completed them. */
-  constructor(backend: UserBackend, groups: readonly Group[], written: readonly Resource[]) {
+  /** `written` has the manifests before features completed them. See `UserBackend.seal`. */
+  constructor(
+    backend: UserBackend,
+    groups: readonly Group[],
+    written: readonly Resource[],
+    isWritten?: (key: string) => boolean,
+  ) {
     this.#backend = backend;
     this.#groups = groups;
-    this.#declarations = new Map(groups.flat().map((one) => [one, declarationOf(backend, one)]));
+    this.#declarations = new Map(
+      groups.flat().map((one) => [one, declarationOf(backend, one, isWritten)]),
+    );
     this.#intent = readIntent(written);
   }
 
@@ -189,8 +196,12 @@ export function kindOf({ kind }: Resource): ResourceKind {
   return must(kindNamed(kind), `kind ${kind}`);
 }
 
-function declarationOf(backend: UserBackend, resource: Resource): Declaration {
-  return backend.seal(kindOf(resource), { ...resource.metadata, spec: resource.spec });
+function declarationOf(
+  backend: UserBackend,
+  resource: Resource,
+  isWritten?: (key: string) => boolean,
+): Declaration {
+  return backend.seal(kindOf(resource), { ...resource.metadata, spec: resource.spec }, isWritten);
 }
 
 export function requestFor(backend: UserBackend, group: Group): ClientRequest {

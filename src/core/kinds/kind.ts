@@ -124,7 +124,11 @@ export interface ResourceKind<
    * Converts a declaration to its stored form, as soon as the request has been validated. Needed
    * only if `Stored` differs from `Spec`.
    */
-  seal?(declaration: Declaration<Spec>, cipher: SecretCipher): Declaration<Stored>;
+  seal?(
+    declaration: Declaration<Spec>,
+    cipher: SecretCipher,
+    earlier?: EarlierSeal<Stored>,
+  ): Declaration<Stored>;
   /** The inverse of `seal`. Needed only if the kind also has `keysField`. */
   unseal?(spec: Stored, cipher: SecretCipher): Spec;
   /** The field of the spec whose keys can be set and removed one at a time, if it has one. */
@@ -218,4 +222,11 @@ export function viewsFromRules<View extends ResourceView>(
       return record ? viewOf(record, context) : null;
     },
   };
+}
+
+export interface EarlierSeal<Stored> {
+  /** The spec that the declaration replaces. */
+  readonly spec: Stored | undefined;
+  /** Whether the value of this key must count as new, even if it is the same. */
+  readonly isRenewed: (key: string) => boolean;
 }

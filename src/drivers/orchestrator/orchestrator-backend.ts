@@ -131,8 +131,9 @@ export class OrchestratorBackend {
     return kind.view(name, this.#context());
   }
 
-  seal(kind: ResourceKind, declaration: Declaration): Declaration {
-    return kind.seal ? kind.seal(declaration, this.#cipher()) : declaration;
+  seal(kind: ResourceKind, declaration: Declaration, isRenewed: (key: string) => boolean) {
+    const spec = this.#state.resource(kind.kind, declaration.name)?.spec;
+    return kind.seal?.(declaration, this.#cipher(), { spec, isRenewed }) ?? declaration;
   }
 
   unseal(kind: ResourceKind, name: string): CurrentDeclaration {

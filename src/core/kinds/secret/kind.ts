@@ -29,10 +29,10 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
   schema: secretSchema,
   viewSchema: secretViewSchema,
   columns: secretColumns,
-  seal: ({ name, labels, spec }, cipher) => ({
+  seal: ({ name, labels, spec }, cipher, earlier) => ({
     name,
     labels,
-    spec: sealSecret(name, spec, cipher),
+    spec: sealSecret(name, spec, cipher, earlier),
   }),
   unseal: unsealSecret,
   keysField: 'data',

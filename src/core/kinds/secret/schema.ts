@@ -75,7 +75,7 @@ export const secretSchema = z.strictObject({
 
 /** The encrypted form in which a secret is stored in the log and in the state. */
 export interface SealedSecretSpec extends Readonly<Omit<SecretSpec, 'data'>> {
-  /** A keyed digest of each value. */
+  /** A keyed digest of each value, followed by a space and its salt if it has one. */
   readonly digests: Readonly<Record<string, string>>;
   /** A keyed digest of all values together. */
   readonly digest: string;
