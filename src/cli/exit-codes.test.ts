@@ -28,6 +28,22 @@ describe('exit codes and errors', () => {
     });
   });
 
+  it.each([
+    'exec web df -h',
+    '--site ulm exec -n team web -it df -l /tmp',
+    'exec web df --site ulm',
+    'node shell n1 df -h',
+    'run --timeout 5s df -V',
+  ])('%s asks for --, instead of guessing whose option it is', async (words) => {
+    const { code, stderr, stdout } = await rig.run(words);
+    expect([code, stdout, stderr]).toEqual([2, '', expect.stringContaining('Put -- before df')]);
+  });
+
+  it.each(['exec web -h', 'exec --site ulm web -h', 'run --timeout 5s -h'])(
+    '%s shows help',
+    async (words) => expect(await ok(words)).toContain('Usage: tendril'),
+  );
+
   it('image push with a path suggests --archive', async () => {
     expect((await rig.run('image push ./till.tar')).stderr).toContain('IMAGE --archive FILE');
   });

@@ -144,6 +144,7 @@ export async function runProgram(
       program.outputHelp();
       return EXIT_CODES.ok.code;
     }
+    requireDashes(program, words);
     await program.parseAsync(withTailOption(words), { from: 'user' });
     return EXIT_CODES.ok.code;
   } catch (error) {
@@ -173,6 +174,34 @@ function withTailOption(words: readonly string[]): string[] {
     if (word === '-n' && /^\d+$/.test(words[at + 1] ?? '')) return '--tail';
     return word.replace(/^-n(?=\d+$)/, '--tail=');
   });
+}
+
+/**
+ * Refuses options after the name of another program, unless `--` precedes it. They could be meant
+ * for either program, as in `exec web df -h` and `exec web reboot --site ulm`.
+ */
+function requireDashes(program: Command, words: readonly string[]): void {
+  let command = program;
+  const options = [...program.options];
+  /** The positions of the command's arguments. */
+  const given: number[] = [];
+  for (let at = 0; at < words.length && words[at] !== '--'; at++) {
+    const word = words[at] ?? '';
+    const sub = command.commands.find((one) => one.name() === word);
+    const start =
+      given[
+        command.registeredArguments.findIndex((one) => one.name() === 'command' && one.variadic)
+      ];
+    if (sub) {
+      command = sub;
+      options.push(...sub.options);
+    } else if (!/^-./.test(word)) given.push(at);
+    else if (start !== undefined)
+      throw new InvalidArgumentError(
+        `Put -- before ${words[start]} to pass ${word.split('=')[0]} to it. The options of tendril go before the --.`,
+      );
+    else if (options.some((one) => one.required && [one.short, one.long].includes(word))) at++;
+  }
 }
 
 /** Commands that are never suggested for a mistyped word, because their effects are drastic. */

@@ -39,7 +39,9 @@ function startSite(): TestOrchestrator {
 test('debug/no-arbitrary-site: the sites are listed, even if only one is online', () => {
   const root = startRoot({ replicas: 'per-site' }, 'ulm', 'graz');
   root.step({ type: 'childLinkClosed', child: 'graz' });
-  expect(() => enter(root, 'pos')).toThrow('choose one with --site: graz, ulm');
+  expect(() => enter(root, 'pos')).toThrow(
+    'choose one with --site: graz, ulm; or run it at each with --all-sites',
+  );
   expect(() => enter(root, 'pos', { path: 'south' })).toThrow('south/graz, south/ulm');
   expect(enter(root, must(root.on('ulm')[0], 'an instance')).path).toBe('ulm');
   expect(() => enter(root, must(root.on('graz')[0], 'an instance'))).toThrow(

@@ -88,7 +88,7 @@ export function chooseTarget(
   const instances = all.filter(
     ({ child }) => next === undefined || next === (isCluster(state, child) ? child : ''),
   );
-  checkOneSite(state, instances, what, pathTo);
+  checkOneSite(state, instances, what, pathTo, order.action.type === 'exec');
   const views = instances.map((instance) => instanceView(instance, context));
   // Files can also be copied while the service is stopped, which is how a database is restored.
   const isCopy = order.action.type === 'upload' || order.action.type === 'download';
@@ -149,6 +149,7 @@ function checkOneSite(
   instances: readonly InstanceRecord[],
   what: string,
   pathTo: (child: string) => string,
+  isCommand: boolean,
 ): void {
   const placed = instances.filter(
     (one) => one.child !== null && one.leaving === null && isForEachPlace(state.specOf(one)),
@@ -159,7 +160,8 @@ function checkOneSite(
   const listed = [...clusters].sort().slice(0, SITES_LISTED).map(pathTo);
   if (clusters.size > listed.length) listed.push(`and ${clusters.size - listed.length} more`);
   const orLocal = local ? `; or name the instance ${local.id} on ${pathTo(local.child ?? '')}` : '';
-  const choice = `choose one with --site: ${listed.join(', ')}${orLocal}`;
+  const orAll = isCommand ? '; or run it at each with --all-sites' : '';
+  const choice = `choose one with --site: ${listed.join(', ')}${orLocal}${orAll}`;
   throw new CodedError('conflict', `${what} runs at several sites; ${choice}`);
 }
 
