@@ -10,6 +10,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { READ_LOGS, READ_MATCHES } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
+import { formatTimestamp } from '../../formats/timed-lines.ts';
 import type { CallNode, NodeCallOptions } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -36,10 +37,10 @@ export interface OutputSource {
 
 export interface OutputHooks {
   /**
-   * Locates the output of a workload that is not an instance. Returns null if `id` names none of
-   * the feature's. `node` is the path to the node, if the user gave one.
+   * Locates the output of a workload that is not an instance, on each of its nodes. Returns none if
+   * `id` is not the feature's. `node` is the path to the node, if the user gave one.
    */
-  findOutput?(id: string, node: string | undefined): OutputSource | null;
+  findOutputs?(id: string, node: string | undefined): readonly OutputSource[];
 }
 
 export interface InstanceOutputsComponents {
@@ -68,12 +69,15 @@ export class InstanceOutputs {
   ): Promise<Readable> {
     const { clock, driver, hooks } = this.#components;
     const { core } = driver;
-    for (const feature of hooks) {
-      const source = feature.findOutput?.(id, node);
-      if (!source || !isReadable(source.scope)) continue;
+    const sources = hooks
+      .flatMap((feature) => feature.findOutputs?.(id, node) ?? [])
+      .filter(({ scope }) => isReadable(scope));
+    const open = async (source: OutputSource) => {
       if (source.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
       return this.#logsOf(source.child, source.id, options, source.node);
-    }
+    };
+    if (sources.length > 1) return Readable.from(joinOutputs(sources, open, options));
+    if (sources[0]) return open(sources[0]);
     const instance = instanceToRead(id, core.viewContext(clock.nowMs()));
     if (!instance || !isReadable(scopeOfInstance(instance.id)))
       return this.#removedLogs(id, options, isReadable);
@@ -159,5 +163,31 @@ export class InstanceOutputs {
     if (!placed) throw new CodedError('not_found', `instance ${id}`);
     const message = 'it has written nothing, or its node deleted the output after a day';
     throw new CodedError('not_found', `the output of ${id}`, [{ field: '', message }]);
+  }
+}
+
+/** Yields one output after the other, each below the name of its node, as tail(1) does. */
+async function* joinOutputs(
+  sources: readonly OutputSource[],
+  open: (source: OutputSource) => Promise<Readable>,
+  { signal, timestamps }: OutputQuery,
+): AsyncGenerator<Uint8Array> {
+  let isMidLine = false;
+  const lineOf = (text: string) =>
+    Buffer.from(`${isMidLine ? '\n' : ''}${timestamps ? formatTimestamp(0) : ''}${text}\n`);
+  for (const source of sources) {
+    yield lineOf(`==> ${[source.child, source.node].filter(Boolean).join('/')} <==`);
+    isMidLine = false;
+    try {
+      for await (const bytes of await open(source)) {
+        yield bytes;
+        if (bytes.length > 0) isMidLine = bytes.at(-1) !== 0x0a;
+      }
+    } catch (error) {
+      // One node that is offline must not hide the output of the others.
+      if (!(error instanceof CodedError) || signal.aborted) throw error;
+      yield lineOf(`[tendril: ${error.message}]`);
+      isMidLine = false;
+    }
   }
 }

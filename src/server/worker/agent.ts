@@ -177,6 +177,7 @@ export async function startAgent(
   try {
     await connections.restore();
     await driver.start();
+    features.agentStarted();
     await connections.start();
     cleaner.start();
   } catch (error) {

@@ -52,6 +52,8 @@ export interface NodeFeatureComponents {
 export interface NodeHooks {
   /** Called before the agent starts. */
   agentCreated?(agent: AgentDriver, images: UnpackedImages): void;
+  /** Called once the agent knows the instances and the workloads from before a restart. */
+  agentStarted?(): void;
   /** Called once for the node's instances, and once for the workloads of a `WorkloadDriver`. */
   createInstanceHooks?(owner: InstanceOwner): readonly InstanceHook[];
   /** Runs work other than instances. At most one feature may have this hook. */
@@ -110,6 +112,10 @@ export class NodeFeatures implements Subsystem {
 
   agentCreated(agent: AgentDriver, images: UnpackedImages): void {
     for (const hooks of this.#all) hooks.agentCreated?.(agent, images);
+  }
+
+  agentStarted(): void {
+    for (const hooks of this.#hooks.values()) hooks.agentStarted?.();
   }
 
   createInstanceHooks(owner: InstanceOwner): readonly InstanceHook[] {

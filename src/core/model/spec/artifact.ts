@@ -51,6 +51,8 @@ export const instanceBlobSchema = z.strictObject({
   variant: z.optional(z.string()),
   /** The blob is not mounted, but fills the volume at `path`. */
   isSeed: z.optional(z.literal(true)),
+  /** For a task's input: what was left of the object's time to live when the run was submitted. */
+  expiresInMs: z.optional(z.number()),
   ...storedAccessFields,
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;

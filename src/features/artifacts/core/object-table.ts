@@ -47,6 +47,11 @@ export class ObjectTable implements StatePart {
     return this.#expiring.values();
   }
 
+  /** Also for the inputs and outputs of tasks, whose objects may be at another orchestrator. */
+  noteExpiring(hash: string): void {
+    remember(this.#expiringHashes, hash, true, artifactLimits.knownBlobs);
+  }
+
   /** The contents that objects with a time to live have had since the last call. */
   takeExpiringHashes(): string[] {
     const hashes = [...this.#expiringHashes.keys()];
@@ -104,7 +109,7 @@ export class ObjectTable implements StatePart {
     this.#expiring.delete(key);
     if (ttlMs === undefined) return;
     this.#expiring.set(key, object);
-    remember(this.#expiringHashes, sha256, true, artifactLimits.knownBlobs);
+    this.noteExpiring(sha256);
   }
 
   writerOf(key: string): string | undefined {

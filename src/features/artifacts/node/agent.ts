@@ -2,11 +2,10 @@
 
 import { join, relative } from 'node:path';
 import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
-import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
-import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
+import { blobOf } from '../../../core/model/spec/artifact.ts';
 import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
 import type { ArtifactFiles } from './artifact-files.ts';
-import { ArtifactLoader } from './artifact-loader.ts';
+import { ArtifactLoader, type OpenArtifacts } from './artifact-loader.ts';
 import { ExpiryProbe } from './expiry/expiry-probe.ts';
 import { ObjectCopies } from './object-copies.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
@@ -17,13 +16,17 @@ interface ArtifactNodeHooks extends NodeHooks {
 
 export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
   create({ clock, logger, loop, request, role }, { machine }) {
-    const loader = new ArtifactLoader(async (users) => {
+    const open: OpenArtifacts<ArtifactFiles> = async (users) => {
       if (role.type === 'replica') {
         const { artifactsOnReplica } = await import('./replica.ts');
         return role.features.get(artifactsOnReplica).service.placerFor(users);
       }
       const { openNodeArtifacts } = await import('./node-artifacts.ts');
       return openNodeArtifacts({ ...users, clock, membership: role.membership }, machine.directory);
+    };
+    const loader: ArtifactLoader<ArtifactFiles> = new ArtifactLoader(open, async (hash) => {
+      (await loader.opened()).expiring.mark(hash);
+      expiry.wake(1); // which saves the mark
     });
     const expiry = new ExpiryProbe(
       {
@@ -45,21 +48,17 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
       },
       join(machine.directory, 'program-objects'),
     );
-    // Bytes may be removed only once it is known which of them the node's instances use.
-    const restored: BlobReference[] = [];
-    const expiryHook: InstanceHook = {
-      restore({ assigned }) {
-        restored.push(...assigned.flatMap(({ spec }) => spec?.blobs ?? []));
-        loader.spare(() => [...restored, ...copies.values().map(blobOf)]);
-        expiry.start();
-      },
-    };
     return {
       loader,
       stop: async () => expiry.stop(),
       agentCreated() {
         // The replica shares the node's blobs, and may evict some before any instance starts.
         if (role.type === 'replica') void loader.opened();
+      },
+      agentStarted() {
+        // Bytes may be removed only once it is known which of them instances and tasks use.
+        loader.spare(() => copies.values().map(blobOf));
+        expiry.start();
       },
       createInstanceHooks({ assignments, home, socketRoutes: routes }) {
         const usesObjects = () => [...assignments()].some(({ spec }) => spec.objects?.length);
@@ -74,7 +73,7 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
             return new ObjectServer({ clock, contents, copies, logger, request, routes }, uploads);
           },
         };
-        return [loader.createHook(assignments), new ObjectSockets(support, loader), expiryHook];
+        return [loader.createHook(assignments), new ObjectSockets(support, loader)];
       },
       loadCallHandlers: async () =>
         (await import('./call-handlers.ts')).createArtifactHandlers(loader),

@@ -3,7 +3,7 @@ import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
-import { ArtifactLoader } from './artifact-loader.ts';
+import { ArtifactLoader, type ArtifactPlacer } from './artifact-loader.ts';
 
 const blob = { name: 'model', path: 'm', sha256: 'ab'.repeat(32), bytes: 1, folder: false };
 
@@ -58,4 +58,16 @@ test('the artifacts of all hooks and the retained blobs count as used', async ()
   loader.createHook(() => [assignment('a.0.1', [ofTask])]);
   loader.retain(() => [output]);
   expect([...used()]).toEqual([blob, ofTask, output]);
+});
+
+test("artifacts/expired-bytes-go: only a task's expiring inputs are marked", async () => {
+  const marked: string[] = [];
+  const placer = { place: async () => [] } as unknown as ArtifactPlacer;
+  const loader = new ArtifactLoader(
+    async () => placer,
+    async (hash) => void marked.push(hash),
+  );
+  const input = { ...blob, sha256: 'cd'.repeat(32), expiresInMs: 5_000 };
+  await loader.createHook(() => []).download?.(assignment('a.0.1', [blob, input]));
+  expect(marked).toEqual([input.sha256]);
 });

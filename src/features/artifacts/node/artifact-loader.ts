@@ -31,14 +31,17 @@ export interface ArtifactUser {
 }
 
 export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
+  /** Has a blob removed as soon as nothing uses it (artifacts/expired-bytes-go). */
+  readonly markExpiring: (hash: string) => Promise<void>;
   readonly #open: OpenArtifacts<Placer>;
   readonly #retained: (() => Iterable<BlobReference>)[] = [];
   #removeUnpacked: BlobUsers['removeUnpacked'];
   #cached: NonNullable<BlobUsers['cached']> = () => null;
   #placer: Promise<Placer> | null = null;
 
-  constructor(open: OpenArtifacts<Placer>) {
+  constructor(open: OpenArtifacts<Placer>, markExpiring = async (_hash: string) => {}) {
     this.#open = open;
+    this.markExpiring = markExpiring;
   }
 
   /** The hook downloads artifacts. Those of the current `assignments` are never evicted. */
@@ -47,9 +50,11 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
     return {
       download: ({ spec: { blobs, runtime } }) =>
         blobs &&
-        this.opened().then(async (placer) => ({
-          artifacts: await placer.place(blobs, runtime === 'container'),
-        })),
+        this.opened().then(async (placer) => {
+          for (const { expiresInMs, sha256 } of blobs)
+            if (expiresInMs !== undefined) await this.markExpiring(sha256);
+          return { artifacts: await placer.place(blobs, runtime === 'container') };
+        }),
     };
   }
 

@@ -244,3 +244,20 @@ describe('volumes/hold-keeps-writers-out', () => {
     expect(node.did).toEqual([`startTask ${id}`]);
   });
 });
+
+it('artifacts/expired-bytes-go: removes a recorded task once its input has expired', () => {
+  const node = new Node();
+  const { program, rules } = workOf(taskSpecSchema.parse({ runtime: 'process', command: ['x'] }));
+  const input = { name: 'in', path: 'i', sha256: 'ab'.repeat(32), bytes: 1, folder: false };
+  const blobs = [{ ...input, expiresInMs: 900 }];
+  const start = ['a', 'b'].map((id) => ({ id, name: id, work: 1 }));
+  node.order({ works: [{ number: 1, program: { ...program, blobs }, rules }], start });
+  for (const id of ['a', 'b']) node.take({ type: 'ended', id, exit: DONE });
+  node.order({ recorded: ['a'] });
+  expect([node.core.nextWakeMs(), node.did]).toEqual([900, ['startTask a', 'startTask b']]);
+  node.pass(900);
+  expect(node.did.slice(2)).toEqual(['removeTask a']);
+  expect(node.core.nextWakeMs()).toBeGreaterThan(900);
+  node.order({ recorded: ['b'] });
+  expect(node.did.slice(3)).toEqual(['removeTask b']);
+});

@@ -32,6 +32,10 @@ export interface TaskNote {
   readonly timeoutMs?: number | undefined;
   /** The paths of the task's output files. */
   readonly outputs?: readonly string[] | undefined;
+  /** The paths of those that have a time to live. */
+  readonly expiringOutputs?: readonly string[] | undefined;
+  /** The shortest time to live of its inputs and outputs, after which its files are removed. */
+  readonly keptForMs?: number | undefined;
   readonly successExitCodes: readonly number[];
   readonly access?: DataAccess | undefined;
 }
@@ -143,10 +147,10 @@ export class NodeTasks {
   /** Finished tasks whose output is still on disk, oldest first. */
   readonly #outputs = new Map<string, RuntimeName>();
   /**
-   * Tasks that were stopped for their disk usage. Their files are deleted once the result is
-   * recorded.
+   * When the files of a finished task are removed, provided that its result is recorded: at once if
+   * it was stopped for its disk usage, or else for artifacts/expired-bytes-go.
    */
-  readonly #oversized = new Set<string>();
+  readonly #removals = new Map<string, number>();
   #effects: NodeTaskEffect[] = [];
   #used = ZERO;
   /** The peak usage in the previous period and in the current one. */
@@ -205,9 +209,9 @@ export class NodeTasks {
     this.#handle(nowMs, input);
     this.#endLateTasks(nowMs);
     this.#stopHeldTasks();
-    for (const id of this.#oversized) {
+    for (const [id, dueMs] of this.#removals) {
       const runtime = this.#outputs.get(id);
-      if (runtime && !this.#reports.has(id)) this.#removeOutput(id, runtime);
+      if (runtime && dueMs <= nowMs && !this.#reports.has(id)) this.#removeOutput(id, runtime);
     }
     this.#startWaiting(nowMs);
     this.#noteUse(nowMs);
@@ -224,6 +228,8 @@ export class NodeTasks {
     for (const { hasExited, note, stopping } of this.#active.values())
       if (stopping === null && !hasExited && note.timeoutMs !== undefined)
         wakeMs = Math.min(wakeMs, note.startedMs + note.timeoutMs);
+    for (const [id, dueMs] of this.#removals)
+      if (!this.#reports.has(id)) wakeMs = Math.min(wakeMs, dueMs);
     return wakeMs;
   }
 
@@ -358,6 +364,7 @@ export class NodeTasks {
         startedMs: nowMs,
         timeoutMs,
         outputs,
+        ...expiryOf(assignment, rules),
         successExitCodes,
         access,
       };
@@ -401,6 +408,8 @@ export class NodeTasks {
     const { exitCode, output, outputs } = exit;
     const task = this.#release(id);
     if (!task) return;
+    const { keptForMs, startedMs } = task.note;
+    if (keptForMs !== undefined) this.#removals.set(id, startedMs + keptForMs);
     this.#keepOutput(id, task.runtime);
     if (task.stopping === 'cancelled') return;
     if (task.stopping === 'held' || task.stopping === 'reboot') {
@@ -410,7 +419,7 @@ export class NodeTasks {
     const isComplete = isSuccessfulExit(task.note, exitCode) && (outputs || !task.note.outputs);
     const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
     const isForDisk = task.stopping === 'diskLow';
-    if (isForDisk) this.#oversized.add(id);
+    if (isForDisk) this.#removals.set(id, nowMs);
     // Any other exit code already reads as a failure.
     const isZeroFailure = exitCode === 0 && !isForDisk && !isSuccessfulExit(task.note, 0);
     const reason = [
@@ -459,7 +468,7 @@ export class NodeTasks {
 
   #removeOutput(id: string, runtime: RuntimeName): void {
     this.#outputs.delete(id);
-    this.#oversized.delete(id);
+    this.#removals.delete(id);
     this.#effects.push({ type: 'removeTask', id, runtime });
   }
 
@@ -474,4 +483,18 @@ export class NodeTasks {
 
 function withEnv(spec: PlainSpec, env: Readonly<Record<string, string>> | undefined) {
   return env === undefined ? spec : { ...spec, env: { ...spec.env, ...env } };
+}
+
+function expiryOf(
+  { spec }: Assignment,
+  { outputs }: TaskRules,
+): Pick<TaskNote, 'expiringOutputs' | 'keptForMs'> {
+  const expiring = outputs.filter(({ ttl }) => ttl !== undefined);
+  const keptForMs = Math.min(
+    ...expiring.map(({ ttl = Infinity }) => ttl),
+    ...(spec.blobs ?? []).map(({ expiresInMs = Infinity }) => expiresInMs),
+  );
+  return keptForMs < Infinity
+    ? { keptForMs, expiringOutputs: expiring.map(({ path }) => path) }
+    : {};
 }

@@ -3,6 +3,7 @@
 import { resultsOfPlaces } from './parent-reports.ts';
 import { attemptId, type PartRecord, STATE_OF_OUTCOME, type TaskRun } from './records.ts';
 import type { PartView, RunSelection, RunView } from './run-view.ts';
+import type { StoppedAttempt } from './stopped-runs.ts';
 import type { TaskState } from './task.ts';
 import type { TaskQueue } from './task-queue.ts';
 
@@ -100,20 +101,26 @@ export interface TaskOutput {
   readonly node: string | undefined;
 }
 
+/** The latest attempt of each part that has started, with each node that has run it. */
+export function startedAttempts(run: TaskRun): StoppedAttempt[] {
+  return runView(run)
+    .parts.filter(({ attempt, node }) => attempt > 0 && node !== '')
+    .map(({ id, node }) => ({ attempt: id, node }));
+}
+
 /**
- * Locates the output of a run or an attempt, or returns null if there is no such run. `id` can be
+ * Locates the outputs of a run or an attempt, of which an unknown `id` has none. `id` can be
  * either, because a cluster stores each attempt from its parent as a run.
  */
-export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
+export function taskToRead(queue: TaskQueue, id: string): TaskOutput[] {
   const run = queue.runs.get(id);
+  const started = run ? startedAttempts(run) : queue.stopped.find(id);
+  if (started.length > 0) return started.map(({ attempt, node }) => outputOn(node, attempt));
   const part = run?.parts[0];
   const found = run && part ? { run, part, index: 0, attempt: part.attempt } : queue.find(id);
-  if (!found) {
-    const stopped = queue.stopped.find(id);
-    return stopped ? outputOn(stopped.node, stopped.attempt) : null;
-  }
+  if (!found) return [];
   const { child, end } = found.part;
-  return outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt));
+  return [outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt))];
 }
 
 /**

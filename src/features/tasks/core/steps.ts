@@ -18,6 +18,7 @@ import {
   STATE_OF_OUTCOME,
   type TaskRun,
 } from './records.ts';
+import { startedAttempts } from './run-views.ts';
 import { type OutputsStore, storeOutputs } from './store-outputs.ts';
 import type { EndState } from './task.ts';
 import type { TaskOrders, TaskReport } from './task-messages.ts';
@@ -197,9 +198,11 @@ function place(context: TaskStepContext, run: TaskRun, where: RunPlaces): void {
  * becomes a local run.
  */
 function applyOrders(
-  { atMs, changes, queue }: TaskStepContext,
+  { atMs, changes, queue, store: { objects } }: TaskStepContext,
   { recorded, start, stop, works }: TaskOrders,
 ): void {
+  for (const { expiresInMs, sha256 } of works.flatMap(({ program }) => program.blobs ?? []))
+    if (expiresInMs !== undefined) objects.noteExpiring(sha256);
   for (const { env, id, name, series: above, trace: sent, work: number } of start) {
     const work = works.find((one) => one.number === number);
     // The suffix separates the series of tasks that have the same name at different levels.
@@ -212,7 +215,7 @@ function applyOrders(
     const run = queue.runs.get(id);
     if (!run?.isOfParent) continue;
     queue.cancel(run, atMs, changes);
-    queue.stopped.add(run);
+    queue.stopped.add(id, startedAttempts(run));
     queue.remove(run, changes);
   }
   for (const id of recorded) {
@@ -272,6 +275,10 @@ function recordReport(context: TaskStepContext, child: string, report: TaskRepor
   const { changes, queue } = context;
   const one = queue.find(report.id);
   if (one && countsReport(queue, child, report)) {
+    const declared = queue.workOf(one.run).rules.outputs;
+    for (const { outputs = [] } of report.places ?? [report])
+      for (const [at, { sha256 }] of outputs.entries())
+        if (declared[at]?.ttl !== undefined) context.store.objects.noteExpiring(sha256);
     if (one.part.end) recordLate(context, one, child, report);
     else recordResult(context, one, child, report);
   }

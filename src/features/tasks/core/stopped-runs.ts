@@ -3,7 +3,6 @@
  * run without reporting a result, so the parent never learns its node.
  */
 import { taskLimits } from './limits.ts';
-import { attemptId, type TaskRun } from './records.ts';
 
 export interface StoppedAttempt {
   readonly attempt: string;
@@ -12,28 +11,23 @@ export interface StoppedAttempt {
 }
 
 export class StoppedRuns {
-  /** By run, oldest first. */
-  #attempts = new Map<string, StoppedAttempt>();
+  /** Each attempt with the id of its run, oldest first. */
+  #attempts: (readonly [string, StoppedAttempt])[] = [];
 
-  /** Of a run with several parts, the first one that has started counts. */
-  add(run: TaskRun): void {
-    const index = run.parts.findIndex(({ attempt, end }) => attempt > 0 && end?.node);
-    const part = run.parts[index];
-    if (!part?.end?.node) return;
-    this.#attempts.set(run.id, { attempt: attemptId({ run, part, index }), node: part.end.node });
-    const [oldest = ''] = this.#attempts.keys();
-    if (this.#attempts.size > taskLimits.taskResults) this.#attempts.delete(oldest);
+  add(run: string, attempts: readonly StoppedAttempt[]): void {
+    for (const attempt of attempts) this.#attempts.push([run, attempt]);
+    this.#attempts.splice(0, this.#attempts.length - taskLimits.taskResults);
   }
 
-  find(run: string): StoppedAttempt | undefined {
-    return this.#attempts.get(run);
+  find(run: string): StoppedAttempt[] {
+    return this.#attempts.filter(([id]) => id === run).map(([, attempt]) => attempt);
   }
 
   toJSON(): readonly (readonly [string, StoppedAttempt])[] | undefined {
-    return this.#attempts.size > 0 ? [...this.#attempts] : undefined;
+    return this.#attempts.length > 0 ? [...this.#attempts] : undefined;
   }
 
   restore(stored: readonly (readonly [string, StoppedAttempt])[] = []): void {
-    this.#attempts = new Map(stored);
+    this.#attempts = [...stored];
   }
 }

@@ -56,11 +56,13 @@ test('output files that a child reports before the start are fetched', async () 
 
 test('the output of an attempt belongs to the namespace of its run', () => {
   const tasks = createTasks(new TestOrchestrator());
-  expect(tasks.findOutput?.('team-a_job.0.1', 'site/n1')).toEqual({
-    child: 'site',
-    id: 'team-a_job.0.1',
-    node: 'n1',
-    scope: { namespace: 'team-a', level: 0 },
-  });
-  expect(tasks.findOutput?.('team-a_web-1', 'site/n1')).toBeNull();
+  expect(tasks.findOutputs?.('team-a_job.0.1', 'site/n1')).toEqual([
+    {
+      child: 'site',
+      id: 'team-a_job.0.1',
+      node: 'n1',
+      scope: { namespace: 'team-a', level: 0 },
+    },
+  ]);
+  expect(tasks.findOutputs?.('team-a_web-1', 'site/n1')).toEqual([]);
 });

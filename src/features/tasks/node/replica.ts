@@ -42,7 +42,7 @@ export const tasksOnReplica: ReplicaFeature = {
         close: () => outputs.stop(),
       },
       refuseRequest: (request) => refuseSchedule(request, clock.nowMs()),
-      findOutput: (id, node) => findAttempt(queue(), id, node),
+      findOutputs: (id, node) => findAttempts(queue(), id, node),
     };
   },
 };
@@ -54,14 +54,14 @@ function refuseSchedule(request: ClientRequest, nowMs: number): RequestRefusal |
   return problem ? { code: 'invalid_manifest', what: '', details: [problem] } : null;
 }
 
-function findAttempt(queue: TaskQueue, id: string, node: string | undefined): OutputSource | null {
+function findAttempts(queue: TaskQueue, id: string, node: string | undefined): OutputSource[] {
   // Attempt ids always contain a dot. Ids of instances in a cluster do too, but the lookup below
   // finds no task for them.
-  if (!id.includes('.')) return null;
+  if (!id.includes('.')) return [];
   // A cluster deletes a run once its parent has recorded the result, so use the node from that
   // result if the caller passes it.
-  const task = node === undefined ? taskToRead(queue, id) : outputOn(node, id);
-  if (task === null) return null;
-  const scope = scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, ''));
-  return { child: task.child, id: task.attempt, node: task.node, scope };
+  const tasks = node === undefined ? taskToRead(queue, id) : [outputOn(node, id)];
+  return tasks.map(({ attempt, ...place }) => {
+    return { ...place, id: attempt, scope: scopeOfRun(attempt.replace(/\.\d+\.\d+$/, '')) };
+  });
 }

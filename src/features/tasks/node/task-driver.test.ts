@@ -26,6 +26,7 @@ function driverOf(
   const reported = new Promise<TaskReport>((resolve) => {
     done = resolve;
   });
+  const marked: string[] = [];
   const driver = new TaskDriver({
     clock: systemClock,
     logger: silentLogger,
@@ -36,6 +37,7 @@ function driverOf(
         for await (const _ of read());
         return file;
       },
+      markExpiring: async (hash) => void marked.push(hash),
       retain: () => undefined,
     },
     secrets: { ...noSecrets, files: { ...noSecrets.files, ...secretFiles } },
@@ -65,7 +67,7 @@ function driverOf(
       },
     },
   });
-  return { driver, reported };
+  return { driver, marked, reported };
 }
 
 /** Starts a task, and returns what the runtime lists after a restart. */
@@ -203,4 +205,19 @@ test('a task is adopted, not started again, if its runtime responds late after a
   driver.received({ works, start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] });
   isUp = true;
   expect(await reported).toMatchObject({ outcome: 'failed', exitCode: 3 });
+});
+
+test.each([
+  [undefined, []],
+  ['1h', [file.sha256]],
+])('artifacts/expired-bytes-go: an output with the ttl %s', async (ttl, hashes) => {
+  const found = await startTask({ outputs: [{ path: 'o', object: 'o', ttl }] });
+  const { driver, marked, reported } = driverOf({
+    list: async () => [{ ...found, running: false, exitCode: 0 }],
+    readFile: async function* () {},
+  });
+  await driver.start();
+  await reported;
+  await driver.close();
+  expect(marked).toEqual(hashes);
 });

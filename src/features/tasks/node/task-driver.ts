@@ -56,7 +56,7 @@ export interface TaskDriverComponents {
   readonly secrets: SecretOpenerComponents;
   readonly featureHooks: readonly InstanceHook[];
   /** Stores output files. */
-  readonly artifacts: Pick<ArtifactLoader, 'keep' | 'retain'>;
+  readonly artifacts: Pick<ArtifactLoader, 'keep' | 'markExpiring' | 'retain'>;
   readonly host: WorkloadHost;
 }
 
@@ -103,6 +103,8 @@ export class TaskDriver {
   /** Starts in progress, by task. A start can be slow, because it fetches artifacts. */
   readonly #starts = new Map<string, Promise<NodeTaskInput>>();
   readonly #known = new Map<string, KnownTask>();
+  /** The output files that have been stored so far, by task. */
+  readonly #unreported = new Map<string, readonly FileBlob[]>();
   readonly #inputs = new InputQueue<NodeTaskInput>((input) => {
     for (const effect of this.#core.step(this.#components.clock.elapsedMs(), input))
       this.#perform(effect);
@@ -218,7 +220,10 @@ export class TaskDriver {
 
   /** The output files that the parent has not recorded. */
   #outputs(): readonly BlobReference[] {
-    return [...this.#core.reports.values()].flatMap(({ outputs = [] }) => outputs.map(blobOf));
+    const { reports } = this.#core;
+    return [...reports]
+      .flatMap(([id, { outputs }]) => outputs ?? this.#unreported.get(id) ?? [])
+      .map(blobOf);
   }
 
   received(orders: TaskOrders): void {
@@ -404,6 +409,7 @@ export class TaskDriver {
   async #remove({ id, runtime }: Extract<NodeTaskEffect, { type: 'removeTask' }>): Promise<void> {
     await this.#retries.untilDone(`removing ${id}`, () => this.#runtime(runtime).remove(id));
     this.#known.delete(id);
+    this.#unreported.delete(id);
     await this.#hooks.release(id, 'removed');
   }
 
@@ -429,10 +435,15 @@ export class TaskDriver {
   ): Promise<TaskExit> {
     const output = await this.#readEnd(runtime, id);
     if (paths === undefined) return { ...exit, output };
+    const { artifacts } = this.#components;
+    const expiring = this.#core.active.get(id)?.note.expiringOutputs;
     const outputs: FileBlob[] = [];
+    this.#unreported.set(id, outputs);
     for (const path of paths) {
       try {
-        outputs.push(await this.#components.artifacts.keep(() => runtime.readFile(id, path)));
+        const file = await artifacts.keep(() => runtime.readFile(id, path));
+        outputs.push(file);
+        if (expiring?.includes(path)) await artifacts.markExpiring(file.sha256);
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
         return {

@@ -4,7 +4,8 @@
  * marked by an empty file, so that a restart does not lose track of it.
  *
  *  - artifacts/expired-bytes-go: The contents of an expired object are removed from each machine
- *    that has stored the object or a copy, unless something else uses the same bytes.
+ *    that has stored the object, a copy, or a task's input or output, unless something else uses
+ *    the same bytes.
  */
 import { readdirSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';

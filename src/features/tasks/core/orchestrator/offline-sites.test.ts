@@ -7,9 +7,10 @@ import { must } from '../../../../core/base/assert.ts';
 import type { DesiredMessage } from '../../../../core/model/messages/messages.ts';
 import { TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
+import { usedBlobs } from '../../../artifacts/core/used-blobs.ts';
 import { taskKind } from '../kinds/task/kind.ts';
 import { taskSchema } from '../kinds/task/schema.ts';
-import { runView } from '../run-views.ts';
+import { runView, taskToRead } from '../run-views.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
 
@@ -388,4 +389,49 @@ it('reports the cause of a failure at a site', () => {
   expect(root.run('a').parts).toMatchObject([
     { state: 'FAILED', reason: 'ulm: n1, n2: needs --isolation optional' },
   ]);
+});
+
+describe('a run that a site spreads over its nodes', () => {
+  const PER_NODE = { parallel: 'per-node', select: 'cluster!=jena' };
+
+  it('has the output of each node, also once it is cancelled', () => {
+    const [root, site] = [new Level('root'), new Level('site')];
+    root.submit('a', PER_NODE);
+    root.exchange(site);
+    const outputs = [
+      { child: 'n1', attempt: 'a.0.1.0.1' },
+      { child: 'n2', attempt: 'a.0.1.1.1' },
+    ];
+    expect(taskToRead(site.queue, 'a.0.1')).toEqual(outputs);
+    root.request({ type: 'cancelRun', id: 'a' });
+    root.exchange(site);
+    site.restart();
+    expect([site.queue.runs.size, taskToRead(site.queue, 'a.0.1')]).toEqual([0, outputs]);
+  });
+
+  it('artifacts/expired-bytes-go: leaves its expiring files to be removed', () => {
+    const [root, site] = [new Level('root'), new Level('site')];
+    const input = { sha256: 'ab'.repeat(32), bytes: 3 };
+    const output = { sha256: 'cd'.repeat(32), bytes: 3 };
+    root.request({ type: 'setObjects', objects: [{ key: 'in', ...input, ttl: 60_000 }] });
+    root.submit('a', {
+      ...PER_NODE,
+      inputs: [{ object: 'in', path: 'i' }],
+      outputs: [{ path: 'o', object: `o/\${node.name}`, ttl: '1m' }],
+    });
+    const used = (level: Level) => [...usedBlobs(level.core.state)].map(({ sha256 }) => sha256);
+    root.exchange(site);
+    expect(used(site)).toEqual([input.sha256]);
+    site.result('n1', 'a.0.1.0.1', { outputs: [output] });
+    site.result('n2', 'a.0.1.1.1', { outputs: [output] });
+    for (const level of [site, root]) {
+      for (const effect of level.featureEffects.splice(0))
+        if (effect.type === 'fetchOutputs') level.step({ ...effect, type: 'outputsFetched' });
+      root.exchange(site);
+    }
+    const marked = site.core.state.part(ObjectTable).takeExpiringHashes();
+    expect([marked, used(site)]).toEqual([[input.sha256, output.sha256], []]);
+    root.wait(DAY_MS);
+    expect([root.run('a').state, used(root)]).toEqual(['SUCCEEDED', []]);
+  });
 });

@@ -32,11 +32,16 @@ export const taskQueries: StateQueries = {
 
   *blobsInUse(state) {
     const tasks = state.part(TaskQueue);
-    for (const { program } of tasks.works()) yield* program.blobs ?? [];
-    // Keep the output files of the parent's runs, because the parent has not fetched them yet.
-    for (const { isOfParent, parts } of tasks.runs.values())
+    const needed = new Set([...tasks.overdue.values()].map(({ run }) => run.work));
+    for (const { endedAtMs, isOfParent, parts, work } of tasks.runs.values()) {
+      if (endedAtMs === undefined) needed.add(work);
+      // Keep the output files of the parent's runs, because the parent has not fetched them yet.
       if (isOfParent)
         for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
+    }
+    for (const { number, program } of tasks.works())
+      for (const blob of program.blobs ?? [])
+        if (needed.has(number) || blob.expiresInMs === undefined) yield blob;
   },
 
   failedTasks: (state) =>

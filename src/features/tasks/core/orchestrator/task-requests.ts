@@ -237,8 +237,9 @@ function withCurrentContents(
         'conflict',
         `run ${run.id} needs the object ${key}, which does not exist or is not shared`,
       );
-    const { bytes, sha256 } = object;
-    blobs.push({ name: key, path, sha256, bytes, folder: false });
+    const { bytes, sha256, ttlMs, updatedAtMs } = object;
+    const expiry = ttlMs !== undefined && { expiresInMs: updatedAtMs + ttlMs - atMs };
+    blobs.push({ name: key, path, sha256, bytes, folder: false, ...expiry });
   }
   const work = {
     program: blobs.length === 0 ? complete : { ...complete, blobs },
