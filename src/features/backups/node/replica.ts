@@ -2,7 +2,12 @@
 
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { abortAfter } from '../../../async/sleep.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { listNames } from '../../../core/base/list-names.ts';
+import type { ErrorDetail } from '../../../core/model/errors.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { readPatch, withPatch } from '../../../core/model/spec/site-table-schema.ts';
 import { policyOf, readBackupOrder } from '../../../data/core/backup-settings.ts';
 import { type CallNode, callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
@@ -46,14 +51,33 @@ export const backupsOnReplica: ReplicaFeature = {
   },
 };
 
-function refuseSchedules(request: ClientRequest, nowMs: number): RequestRefusal | null {
+/**
+ * A per-site project is refused only if no site has valid schedules. Otherwise, the nodes of the
+ * other sites report their data as unprotected.
+ */
+export function refuseSchedules(request: ClientRequest, nowMs: number): RequestRefusal | null {
   if (request.type !== 'applyService') return null;
-  const { snapshot: schedule, verify } = policyOf([
-    readBackupOrder([{ owner: request.name, spec: request.spec }]),
-  ]).schedules;
-  const details = Object.entries({ schedule, verify }).flatMap(([field, schedules]) => {
+  const { name: owner, spec: base } = request;
+  const details = findProblems(owner, base, nowMs);
+  if (details.length === 0) return null;
+  const ofSites: ErrorDetail[] = [];
+  for (const { patch: text, paths } of base.sitePatches ?? []) {
+    const patch = readPatch(text);
+    if (patch.isExcluded || patch.problem !== undefined) continue;
+    const problems = findProblems(owner, withPatch(base, patch), nowMs);
+    if (problems.length === 0) return null;
+    const sites = paths.filter(Boolean);
+    const where = sites.length > 0 ? ` (at ${listNames(sites)})` : '';
+    ofSites.push(...problems.map((one) => ({ ...one, message: one.message + where })));
+  }
+  const all = ofSites.length > 0 ? ofSites : details;
+  return { code: 'invalid_manifest', what: '', details: all.slice(0, limits.errorDetails) };
+}
+
+function findProblems(owner: string, spec: ServiceSpec, nowMs: number): ErrorDetail[] {
+  const { snapshot: schedule, verify } = policyOf([readBackupOrder([{ owner, spec }])]).schedules;
+  return Object.entries({ schedule, verify }).flatMap(([field, schedules]) => {
     const fields = { cron: `spec.backup.${field}`, timeZone: 'spec.backup.timeZone' };
     return schedules.flatMap((one) => scheduleProblem(one, nowMs, fields) ?? []);
   });
-  return details.length > 0 ? { code: 'invalid_manifest', what: '', details } : null;
 }
