@@ -1,6 +1,8 @@
 /** The data of one application at one place: its policy, volumes, snapshots and open questions. */
+
 import { formatTime } from '../../../../src/cli/output/age.ts';
 import type { VolumeView } from '../../../../src/core/model/views/views.ts';
+import { describePolicy } from '../../../../src/data/cli/describe-policy.ts';
 import type { ListedSnapshot } from '../../../../src/features/backups/core/snapshot.ts';
 import {
   placeOf,
@@ -28,7 +30,6 @@ import { DataQuestions, findQuestions } from './questions.tsx';
 import { ReplaceLink } from './replace-page.tsx';
 import {
   dataCondition,
-  describePolicy,
   oldestOf,
   type PlacedData,
   reasonOf,

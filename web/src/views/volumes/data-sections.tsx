@@ -1,12 +1,14 @@
 /** The backups of an application at each place, and those of each application at a site. */
+
 import { splitLevel } from '../../../../src/core/base/ids.ts';
 import { splitServiceKey } from '../../../../src/core/base/parent-key.ts';
+import { describePolicy } from '../../../../src/data/cli/describe-policy.ts';
 import { linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Section } from '../../components/page.tsx';
 import { ErrorNotice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { href } from '../../state/router.ts';
-import { dataCondition, describePolicy, oldestOf, type PlacedData, reasonOf } from './site-data.ts';
+import { dataCondition, oldestOf, type PlacedData, reasonOf } from './site-data.ts';
 import { dataHref, useVolumes } from './use-data.ts';
 import { lastCopyColumn } from './volumes.tsx';
 

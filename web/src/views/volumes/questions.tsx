@@ -6,16 +6,13 @@ import { splitLevel } from '../../../../src/core/base/ids.ts';
 import { splitServiceKey } from '../../../../src/core/base/parent-key.ts';
 import { awaitsData } from '../../../../src/core/model/sites/data-wait.ts';
 import type { VolumeView } from '../../../../src/core/model/views/views.ts';
-import {
-  findSnapshot,
-  restorePlaceOf,
-} from '../../../../src/features/backups/core/snapshot-choice.ts';
+import { findSnapshot } from '../../../../src/features/backups/core/snapshot-choice.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';
 import { ErrorNotice, Notice } from '../../components/states.tsx';
 import { nowMs } from '../../state/clock.ts';
 import { applications, instances } from '../../state/live.ts';
 import { type DataJobs, mayRestore, RestoreButton } from './jobs.tsx';
-import { type DataQuestion, listQuestions, type PlacedData } from './site-data.ts';
+import { type DataQuestion, listQuestions, ownRestorePlace, type PlacedData } from './site-data.ts';
 import { dataHref, isOffline, mayChange, useSnapshots, volumePath } from './use-data.ts';
 
 export function findQuestions(data: PlacedData, all: readonly VolumeView[]): DataQuestion[] {
@@ -86,9 +83,7 @@ function LatestBackup({ jobs }: { readonly jobs: DataJobs }) {
     { name, on },
     nowMs.value,
   );
-  // Restoring the backup of another node, or of one shop of a region, would replace their data.
-  const place = found.ok ? (restorePlaceOf(found.value) ?? on) : on;
-  const isOwn = found.ok && (place === on || found.value.site === on);
+  const place = found.ok ? ownRestorePlace(found.value, on) : null;
   const lack =
     found.ok || found.error.code === 'not_found'
       ? `No backup of ${on} was found`
@@ -98,7 +93,7 @@ function LatestBackup({ jobs }: { readonly jobs: DataJobs }) {
       {problems.map((problem) => (
         <p key={problem}>The list of backups may be incomplete: {problem}</p>
       ))}
-      {isOwn ? (
+      {found.ok && place !== null ? (
         <RestoreButton
           label="Restore the latest backup"
           jobs={jobs}

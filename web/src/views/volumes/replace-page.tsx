@@ -39,6 +39,7 @@ import { LastContact } from '../sites/site-parts.tsx';
 import { WaitingMachines } from '../sites/waiting-machines.tsx';
 import { SiteData } from './data-sections.tsx';
 import { JobNotice, useJobs } from './jobs.tsx';
+import { judgeLockOut } from './lock-out.ts';
 import { DataQuestions, findQuestions } from './questions.tsx';
 import type { PlacedData } from './site-data.ts';
 import { useVolumes } from './use-data.ts';
@@ -158,10 +159,10 @@ function LockOutDialog({
   site,
 }: SiteProps & Closable & { onToken(token: string): void }) {
   // The revocation changes the site while the dialog is still waiting for the token.
-  const [{ name, reason, state }] = useState(site);
-  // If the new box joins meanwhile, the request would lock it out.
-  const isRevoked = reason === 'revoked' && site.reason === 'revoked';
+  const [opened] = useState(site);
+  const { name, state } = opened;
   const [typed, setTyped] = useState('');
+  const { isConfirmed, isRevoked } = judgeLockOut(opened, site, typed);
   const action = { ...revokeSite(name), command: ['site', 'replace', name] };
   const createToken = async () => {
     onToken('');
@@ -172,7 +173,7 @@ function LockOutDialog({
     <ActionDialog
       verb={isRevoked ? 'Create a token' : 'Lock out'}
       subject={isRevoked ? `for ${name}` : `the box of ${name}`}
-      action={isRevoked || typed.trim() === name ? action : null}
+      action={isConfirmed ? action : null}
       isDestructive={!isRevoked}
       onDone={createToken}
       onClose={onClose}

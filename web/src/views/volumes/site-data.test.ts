@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { describeRemedy } from '../../../../src/core/model/messages/volume-ids.ts';
 import type { VolumeView } from '../../../../src/core/model/views/views.ts';
+import { describePolicy } from '../../../../src/data/cli/describe-policy.ts';
 import { describeEmptyStart } from '../../../../src/data/core/volume-check.ts';
-import { dataCondition, describePolicy, listQuestions, oldestOf } from './site-data.ts';
+import type { ListedSnapshot } from '../../../../src/features/backups/core/snapshot.ts';
+import { dataCondition, listQuestions, oldestOf, ownRestorePlace } from './site-data.ts';
 
 const policy = {
   schedules: { snapshot: [{ cron: '0 */6 * * *', timeZone: 'UTC' }], verify: [] },
@@ -53,4 +55,16 @@ test('missing data is one question, which offers the unused data of its namespac
   expect(listQuestions(dataOf('db', missing), [{ reason }], all)).toEqual([
     { volume: 'db/data', reason, adoptions: [{ from: 'old/data', to: 'db/data' }] },
   ]);
+});
+
+test.each([
+  ['n1', { site: '', node: 'n1', locations: ['local'] }, 'n1'],
+  ['n1', { site: '', node: 'n2', locations: ['local'] }, null],
+  ['n1', { site: '', node: 'n1', dataOn: 'n2', locations: ['store'] }, null],
+  ['ulm', { site: 'ulm', node: 'old', locations: ['store'] }, 'ulm'],
+  ['ulm', { site: 'ulm', node: 'box', locations: ['local'] }, 'ulm/box'],
+  ['ulm', { site: 'graz', node: 'box', locations: ['store'] }, null],
+  ['south', { site: 'south/ulm', node: 'box', locations: ['store'] }, null],
+])('the latest backup is restored only at its own place: %s, %j', (child, snapshot, place) => {
+  expect(ownRestorePlace(snapshot as unknown as ListedSnapshot, child)).toBe(place);
 });

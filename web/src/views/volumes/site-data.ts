@@ -1,13 +1,13 @@
 /** Groups volumes into what is saved and restored together: one application at one place. */
 import { scopeOfVolume } from '../../../../src/core/access/scopes.ts';
-import { formatDuration } from '../../../../src/core/base/duration.ts';
 import { readDataOffer } from '../../../../src/core/model/sites/data-wait.ts';
 import type {
-  BackupPolicyView,
   DataProtection,
   InstanceView,
   VolumeView,
 } from '../../../../src/core/model/views/views.ts';
+import type { ListedSnapshot } from '../../../../src/features/backups/core/snapshot.ts';
+import { restorePlaceOf } from '../../../../src/features/backups/core/snapshot-choice.ts';
 import { type HealthCondition, sortProblemsFirst } from '../../state/health.ts';
 
 export interface PlacedData {
@@ -72,31 +72,6 @@ export function oldestOf(data: PlacedData, time: 'copiedAtMs' | 'verifiedAtMs') 
   return Math.min(...listWanted(data).map(({ backup }) => backup?.[time] ?? 0)) || undefined;
 }
 
-export function describePolicy({ volumes }: PlacedData): string {
-  const policy = volumes.find((one) => one.policy)?.policy;
-  if (!policy) return 'no backup';
-  const { copyTo, isDefault, keep, restoreMaxAgeMs, schedules } = policy;
-  return [
-    describeSchedules(schedules.snapshot) + (isDefault ? ' (default)' : ''),
-    `keeps ${keep}`,
-    copyTo.length > 0 ? `copies to the ${copyTo.join(' and a ')}` : 'stays on the node',
-    schedules.verify.length > 0 && `verified ${describeSchedules(schedules.verify)}`,
-    restoreMaxAgeMs && `restores a backup up to ${formatDuration(restoreMaxAgeMs)} old by itself`,
-  ]
-    .filter(Boolean)
-    .join(', ');
-}
-
-function describeSchedules(schedules: BackupPolicyView['schedules']['snapshot']): string {
-  const describe = (cron: string) => {
-    const [, minute, hour] = /^(\d+) (\d+) \* \* \*$/.exec(cron) ?? [];
-    return minute && hour
-      ? `daily at ${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`
-      : `at "${cron}"`;
-  };
-  return schedules.map(({ cron, timeZone }) => `${describe(cron)} ${timeZone}`).join(' and ');
-}
-
 /**
  * The open questions about the data. `instances` are those of the application at the place, and
  * `neighbours` all volumes there.
@@ -130,4 +105,13 @@ export function listQuestions(
     questions.set(volume, { volume, reason, adoptions });
   }
   return [...questions.values()];
+}
+
+/**
+ * Where to restore a snapshot for the data at `child`. Null for the backup of another node, or of
+ * one shop of a region, because restoring it would replace their data.
+ */
+export function ownRestorePlace(snapshot: ListedSnapshot, child: string): string | null {
+  const place = restorePlaceOf(snapshot) ?? child;
+  return place === child || snapshot.site === child ? place : null;
 }
