@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// e550a67910cd24a313268982683658f4d7088d3a208d874f7ef68e1c5d0a4040
+// 2e9c133f0ed997db3c0244cdb34f4ed0d4a1dbc61db19d6a43b3f0a9dec860cc
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -691,6 +691,10 @@ export interface paths {
   "/v1/whoami": {
     /** Returns the name, the roles and the permissions of the caller */
     get: operations["whoami"];
+  };
+  "/v1/volumes/{name}/delete-copy": {
+    /** Deletes a volume with its data at one node or site */
+    post: operations["deleteVolumeCopy"];
   };
   "/v1/volumes/{name}/accept-loss": {
     /** Lets services start without a volume that is missing or no longer mounted */
@@ -7716,7 +7720,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_6d0faf91: {
+    Shared_b5d92c50: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7989,13 +7993,14 @@ export interface components {
         path: string;
         variant?: string;
         isSeed?: true;
+        expiresInMs?: number;
         mode?: number;
         uid?: number;
         gid?: number;
       }[];
       variant?: string;
     };
-    Shared_084a9999: {
+    Shared_3dbb3438: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -8269,13 +8274,14 @@ export interface components {
         path: string;
         variant?: string;
         isSeed?: true;
+        expiresInMs?: number;
         mode?: number;
         uid?: number;
         gid?: number;
       }[];
       variant?: string;
     };
-    Shared_40c642cf: {
+    Shared_82a8fdd8: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8645,13 +8651,14 @@ export interface components {
         path: string;
         variant?: string;
         isSeed?: true;
+        expiresInMs?: number;
         mode?: number;
         uid?: number;
         gid?: number;
       }[];
       variant?: string;
     };
-    Shared_8eea7c2a: {
+    Shared_fbcc1e9c: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8927,13 +8934,14 @@ export interface components {
         path: string;
         variant?: string;
         isSeed?: true;
+        expiresInMs?: number;
         mode?: number;
         uid?: number;
         gid?: number;
       }[];
       variant?: string;
     };
-    Shared_cf9ee2f6: {
+    Shared_f32d005a: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -9207,6 +9215,7 @@ export interface components {
         path: string;
         variant?: string;
         isSeed?: true;
+        expiresInMs?: number;
         mode?: number;
         uid?: number;
         gid?: number;
@@ -14620,6 +14629,34 @@ export interface operations {
       };
     };
   };
+  deleteVolumeCopy: {
+    parameters: {
+      query?: never;
+      path: {
+        name: string;
+      };
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+          child: string;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
   acceptVolumeLoss: {
     parameters: {
       query?: never;
@@ -18210,7 +18247,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_6d0faf91"] | components["schemas"]["Shared_084a9999"] | components["schemas"]["Shared_40c642cf"] | components["schemas"]["Shared_8eea7c2a"] | components["schemas"]["Shared_cf9ee2f6"] | {
+                spec: components["schemas"]["Shared_b5d92c50"] | components["schemas"]["Shared_3dbb3438"] | components["schemas"]["Shared_82a8fdd8"] | components["schemas"]["Shared_fbcc1e9c"] | components["schemas"]["Shared_f32d005a"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -18485,6 +18522,7 @@ export interface operations {
                     path: string;
                     variant?: string;
                     isSeed?: true;
+                    expiresInMs?: number;
                     mode?: number;
                     uid?: number;
                     gid?: number;
@@ -18815,7 +18853,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_6d0faf91"] | components["schemas"]["Shared_084a9999"] | components["schemas"]["Shared_40c642cf"] | components["schemas"]["Shared_8eea7c2a"] | components["schemas"]["Shared_cf9ee2f6"];
+                  program: components["schemas"]["Shared_b5d92c50"] | components["schemas"]["Shared_3dbb3438"] | components["schemas"]["Shared_82a8fdd8"] | components["schemas"]["Shared_fbcc1e9c"] | components["schemas"]["Shared_f32d005a"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");

@@ -246,7 +246,10 @@ describe('secrets', () => {
       call(rig, '/v1/secrets/db', { method: 'PUT', body: secret(data) });
     expect((await put({ PASSWORD: 'tiger' })).json).toMatchObject({ effect: 'created' });
     const [request] = rig.backend.submitted;
-    expect(request).toMatchObject({ kind: 'Secret', spec: { digests: { PASSWORD: '' } } });
+    expect(request).toMatchObject({
+      kind: 'Secret',
+      spec: { digests: { PASSWORD: expect.stringMatching(/^\d+$/) } },
+    });
     const dryRun = { method: 'POST', body: { resources: [secret({ PASSWORD: 'lion' })] } };
     const answers = [
       await call(rig, '/v1/secrets/db'),

@@ -54,7 +54,7 @@ export interface Backend {
   /**
    * Seals the secrets in a user's declaration. Call this first, because all other methods expect
    * its result. Throws `unavailable` if this replica lacks the key. For `isRenewed`, see
-   * secrets/no-guess-is-confirmed.
+   * access/no-guess-is-confirmed.
    */
   seal(
     kind: ResourceKind,
@@ -111,6 +111,7 @@ export interface Backend {
     name: string,
     sender?: Sender,
     idempotencyKey?: string,
+    onlyChild?: string,
   ): Promise<RequestOutcome>;
   /** Audits an action that changes no state here, even while the log accepts nothing. */
   recordAction(action: RecordedAction, sender: Sender): Promise<void>;

@@ -91,7 +91,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
       'demote',
       'Demotes a voter to a learner, which receives the log but does not vote. A leader transfers leadership first.',
       'becomes a learner',
-      (client, name) => client.setReplicaRole(name, 'learner'),
+      (client, name) => demote(shell, client, name),
     );
   }
   verb(
@@ -100,6 +100,20 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
     'removed',
     (client, child, flags) => removeChild(shell, client, { ...flags, kind, child }),
   ).option('--accept-loss', 'give up its data: services start elsewhere with empty volumes');
+}
+
+export async function demote(
+  shell: Pick<Shell, 'stderr'>,
+  client: ApiClient,
+  name: string,
+): Promise<void> {
+  const { replicas } = await client.group().catch(() => ({ replicas: [] }));
+  await client.setReplicaRole(name, 'learner');
+  const [last, other] = replicas.filter((one) => one.role === 'voter' && one.name !== name);
+  if (last && !other)
+    shell.stderr.write(
+      `warning: ${last.name} is the only voter left, so nothing can be changed while it is down\n`,
+    );
 }
 
 async function removeChild(

@@ -14,7 +14,7 @@ import type { Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { containerBackendOf } from '../core/model/spec/runtime-names.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
-import { describeUndoOffers } from '../data/cli/undo-offers.ts';
+import { describeData } from '../data/cli/undo-offers.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { linkSection } from '../services/links/cli/link-fields.ts';
@@ -75,7 +75,7 @@ export async function describeService(
       ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
     section('Instances', instances.length === 0 ? 'none\n' : instanceTable(instances, context)),
-    await describeUndoOffers(client, service, nowMs),
+    await describeData(client, service, nowMs),
     ...(service.spec.autoscale
       ? [
           section(

@@ -473,6 +473,12 @@ describe('changes', () => {
     ]);
   });
 
+  it('token create --name points to site replace if the site has a box', async () => {
+    rig.backend.stageChild(childView({ name: 'ulm', kind: 'cluster' }));
+    const { code, stderr } = await rig.run('token create --role site --name ulm');
+    expect([code, stderr]).toEqual([0, expect.stringContaining('site replace ulm')]);
+  });
+
   it('token create --name binds the token to a site', async () => {
     await ok('token create --role site --name ulm');
     expect(rig.backend.submitted).toMatchObject([{ role: 'cluster', name: 'ulm' }]);

@@ -198,7 +198,7 @@ function requireDashes(program: Command, words: readonly string[]): void {
     } else if (!/^-./.test(word)) given.push(at);
     else if (start !== undefined)
       throw new InvalidArgumentError(
-        `Put -- before ${words[start]} to pass ${word.split('=')[0]} to it. The options of tendril go before the --.`,
+        `Put -- before ${words[start]} to pass ${word.split('=')[0]} to it: ${fullName(command)} ${command.usage()}`,
       );
     else if (options.some((one) => one.required && [one.short, one.long].includes(word))) at++;
   }

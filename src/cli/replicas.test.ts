@@ -1,13 +1,15 @@
 /** The command line with an orchestrator of several replicas, some of which fail. */
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TcpProxy } from '../../test/rig/tcp-proxy.ts';
 import { until } from '../../test/rig/until.ts';
 import { LogFile } from '../adapters/shared/supervisor/logs/log-file.ts';
 import { must } from '../core/base/assert.ts';
 import { MISSING_OUTPUT } from '../formats/timed-lines.ts';
+import type { ApiClient } from './api/api-client.ts';
+import { demote } from './child-commands.ts';
 import { loadConfig, saveServers } from './context/config-file.ts';
 import type { ApiReplica } from './testing/api-replica.ts';
 import { CliRig, type CommandRun, type CommandRunOptions } from './testing/cli-rig.ts';
@@ -403,3 +405,15 @@ spec:
   runtime: process
   command: [serve]
 `;
+
+it('demote warns if only one voter is left', async () => {
+  const warningsOf = async (...voters: string[]) => {
+    const replicas = voters.map((name) => ({ name, role: 'voter' }));
+    const client = { group: async () => ({ replicas }), setReplicaRole: async () => undefined };
+    const stderr = new PassThrough();
+    await demote({ stderr }, client as unknown as ApiClient, 'a');
+    return String(stderr.read() ?? '');
+  };
+  expect(await warningsOf('a', 'b')).toContain('b is the only voter left');
+  expect(await warningsOf('a', 'b', 'c')).toBe('');
+});

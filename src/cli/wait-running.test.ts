@@ -174,7 +174,7 @@ test('a log gets one line for each quarter of a download', async () => {
   }
   progress.end();
   const lines = await text(log.end());
-  expect(lines.match(/\S+(?= of)/g)).toEqual(['0', '12.5Mi', '25Mi', '37.5Mi']);
+  expect(lines.match(/\S+(?= of)/g)).toEqual(['0B', '12.5Mi', '25Mi', '37.5Mi']);
 });
 
 test('a terminal shows a download in the bar, within its width', async () => {

@@ -486,7 +486,7 @@ function formatRefusal(code: ErrorCode, headers: Readonly<Record<string, string>
  */
 function handshakeFailure(error: NodeJS.ErrnoException): string {
   return error.code === 'ECONNRESET'
-    ? 'disconnected during the TLS handshake, perhaps because it trusts a different CA'
+    ? 'disconnected during the TLS handshake: its link has failed, or it trusts a different CA'
     : `TLS handshake failed: ${reasonOf(error)}`;
 }
 

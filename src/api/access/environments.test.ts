@@ -112,7 +112,7 @@ test('a hidden value is never written back', async () => {
   });
 });
 
-test('secrets/no-guess-is-confirmed', async () => {
+test('access/no-guess-is-confirmed', async () => {
   rig.backend.principals.set(VIEWER, userWith(['secrets.read', 'secrets.write']));
   const secret = (data: object) => ({ ...service('pay', {}), kind: 'Secret', spec: { data } });
   const set = async (PIN: string, query = '') => {

@@ -30,6 +30,14 @@ export function seesEnvironment(principal: Principal, key: string): boolean {
   return principal.identity !== undefined || isAllowed(principal, 'secrets.write', scope);
 }
 
+/** A user who can run a program can print the secret anyway (access/no-guess-is-confirmed). */
+export function canPrintSecret(principal: Principal, name: string): boolean {
+  const scope = scopeOfName(name);
+  return (
+    isAllowed(principal, 'services.write', scope) || isAllowed(principal, 'tasks.write', scope)
+  );
+}
+
 /** For the view of a service, or of one of its versions. */
 export function visibleService<View extends { readonly spec?: ServiceSpec | undefined }>(
   principal: Principal,

@@ -52,7 +52,7 @@ import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
 import { type LogSearchOptions, searchChildren } from '../log-search.ts';
-import { visiblePreview, visibleService } from './environments.ts';
+import { canPrintSecret, visiblePreview, visibleService } from './environments.ts';
 import { formatActions, listForwardedActions } from './forwarded-actions.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
@@ -239,10 +239,8 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   /** `isWritten` tells the keys that the user has sent from those that were `unseal`ed. */
   seal(kind: ResourceKind, declaration: Declaration, isWritten = (_key: string) => true) {
-    const scope = scopeOfName(declaration.name);
-    // Whoever can run a program can print a secret (secrets/no-guess-is-confirmed).
-    const canRead = this.may('services.write', scope) || this.may('tasks.write', scope);
-    const isRenewed = (key: string) => !canRead && isWritten(key);
+    const isRenewed = (key: string) =>
+      isWritten(key) && !canPrintSecret(this.principal, declaration.name);
     return this.#writing(kind, declaration.name).seal(kind, declaration, isRenewed);
   }
 
@@ -349,13 +347,13 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.filter('services.read', this.#backend.volumes(), ({ name }) => scopeOfVolume(name));
   }
 
-  async deleteVolume(owner: string, name: string, idempotencyKey?: string) {
+  async deleteVolume(owner: string, name: string, idempotencyKey?: string, child?: string) {
     const backend = this.#with('services.write', scopeOfVolume(owner));
     const subject = `volume/${owner}/${name}`;
     const key = idempotencyKey && `${ownerKeyOf(this.principal)} ${subject} ${idempotencyKey}`;
     const note = () => this.#noteActions([{ action: 'delete', subject, details: {} }]);
     try {
-      const outcome = await backend.deleteVolume(owner, name, this.#init.sender(), key);
+      const outcome = await backend.deleteVolume(owner, name, this.#init.sender(), key, child);
       note();
       return outcome;
     } catch (error) {

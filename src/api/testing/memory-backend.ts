@@ -530,9 +530,13 @@ export class MemoryBackend implements Backend {
 
   volumes = () => this.keptVolumes;
 
-  async deleteVolume(owner: string, volume: string): Promise<RequestOutcome> {
+  async deleteVolume(
+    ...[owner, volume, , , child]: Parameters<Backend['deleteVolume']>
+  ): Promise<RequestOutcome> {
     const name = `${owner}/${volume}`;
-    const at = this.keptVolumes.findIndex((one) => one.name === name);
+    const at = this.keptVolumes.findIndex(
+      (one) => one.name === name && one.child === (child ?? one.child),
+    );
     if (at < 0) throw new CodedError('not_found', `volume ${name}`);
     this.keptVolumes.splice(at, 1);
     return { effect: 'deleted', name };

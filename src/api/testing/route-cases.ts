@@ -248,6 +248,10 @@ const WORK_ROWS = [
     name: (one) => `${fullNameOf(one)}/data`,
     body: {},
   }),
+  row('POST /v1/volumes/:name/delete-copy', WRITERS, {
+    name: (one) => `${fullNameOf(one)}/data`,
+    body: { child: 'node' },
+  }),
   row('POST /v1/volumes/:name/adopt', WRITERS, {
     name: (one) => `${fullNameOf(one)}/data`,
     body: (one) => ({ from: `${fullNameOf(one)}/old` }),

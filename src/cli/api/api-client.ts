@@ -335,13 +335,17 @@ export class ApiClient {
   }
 
   /** Waits for the outcome as long as the orchestrator responds and reaches the node. */
-  async deleteVolume(name: string): Promise<ApplyOutcome> {
+  async deleteVolume(name: string, child?: string): Promise<ApplyOutcome> {
     const path = `/v1/volumes/${encodeURIComponent(name)}`;
     const headers = { 'idempotency-key': crypto.randomUUID() };
     for (let failures = 0; ;) {
       const sentMs = performance.now();
       try {
-        return accept(outcomeSchema, await this.transport.json('DELETE', path, { headers }));
+        const response =
+          child === undefined
+            ? this.transport.json('DELETE', path, { headers })
+            : this.transport.json('POST', `${path}/delete-copy`, { headers, body: { child } });
+        return accept(outcomeSchema, await response);
       } catch (error) {
         if (!(error instanceof CodedError) || error.code !== 'unreachable') throw error;
         // The same request joins the deletion that is under way, or returns its stored outcome.

@@ -37,6 +37,7 @@ import type { Shell } from '../shell.ts';
 interface DeleteFlags extends WaitFlags {
   readonly filename?: readonly string[];
   readonly ignoreNotFound?: boolean;
+  readonly on?: string;
   readonly yes?: boolean;
 }
 
@@ -58,6 +59,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
     .option('--ignore-not-found', 'do not fail if a resource does not exist')
+    .option('--on <name>', 'volumes: only at this node or site')
     .option('-y, --yes', 'do not ask before erasing data or stopping sites');
   addProjectOptions(command);
   for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES)
@@ -73,11 +75,13 @@ export function register(program: Command, shell: Shell): void {
     'tendril delete app shop',
     'tendril delete -f services/ --ignore-not-found',
     ...RESOURCE_ENTRIES.flatMap(({ deleteExamples = [] }) => deleteExamples),
-    'tendril delete volume db/data',
+    'tendril delete volume db/data --on ulm',
   ).action(
     async (kind: string | undefined, names: string[], flags: DeleteFlags, called: Command) => {
       const written = await referencesOf(shell, called, kind, names, flags.filename);
       const options = await checkOptions(called, written);
+      if (flags.on !== undefined && written.some((one) => one.kind !== 'volume'))
+        throw new CodedError('invalid_request', '--on is only for volumes');
       await withClient(shell, called, async (client) => {
         const references = await Promise.all(
           written.map(async (one) =>
@@ -201,7 +205,7 @@ async function checkOptions(
 async function deleteOne(
   { client, shell }: HookContext,
   { kind, name, shown = name }: DeletedResource,
-  { ignoreNotFound = false, yes = false }: DeleteFlags,
+  { ignoreNotFound = false, on, yes = false }: DeleteFlags,
   options: DeleteOptions,
 ): Promise<void> {
   try {
@@ -211,13 +215,13 @@ async function deleteOne(
     }
     const remove = () =>
       kind === 'volume'
-        ? client.deleteVolume(name)
+        ? client.deleteVolume(name, on)
         : client.deleteResource(resourceKind(kind), name);
     // The volumes of an image belong to its service, which may be gone right after the request.
     const services = kind === 'application' ? await unlessForbidden(client.services(), []) : [];
     const owners = [name, ...services.flatMap((one) => (one.application === name ? one.name : []))];
     const { aroundDelete } = await loadHooks(kind);
-    let remark: string | null = null;
+    let remark = on === undefined ? null : `only on ${on}`;
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
     else await remove();
     shell.stdout.write(`${kind}/${shown} deleted${remark === null ? '' : `, ${remark}`}\n`);

@@ -61,7 +61,7 @@ export function register(program: Command, shell: Shell): void {
       differs = true;
       for (const part of partsToCompare(result, after)) {
         const [then = '', now = ''] = [part.before, part.after].map(
-          (one) => (one && comparableManifest(part.kind, part.name, one)) ?? '',
+          (one) => (one && comparableManifest(part.kind, part.name, one, part.before)) ?? '',
         );
         if (then !== now) shell.stdout.write(formatDiff(paint, referenceTo(part), then, now));
       }

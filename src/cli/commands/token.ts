@@ -12,11 +12,12 @@ import {
   type TokenRole,
 } from '../../core/model/token.ts';
 import { explainToken } from '../../features/cli.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { credentialFor } from '../api/credential.ts';
 import { addRevokeOptions, type RevokeFlags, revoke } from '../confirm/revoke.ts';
 import { withClient, withTransport } from '../connect.ts';
 import { chooseTarget } from '../context/target.ts';
-import { nameOf } from '../kinds.ts';
+import { nameOf, resourceKind } from '../kinds.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
 import { formatJson } from '../output/json.ts';
 import type { Shell } from '../shell.ts';
@@ -81,11 +82,21 @@ export function register(program: Command, shell: Shell): void {
       });
       shell.stdout.write(flags.output === 'json' ? formatJson(created) : `${created.token}\n`);
       await explainToken(shell, client.transport, { ...flags, token: created.token });
+      if (flags.name !== undefined && (await hasBox(client, flags.name)))
+        shell.stderr.write(
+          `warning: ${flags.name} already has a box, so no other can join with this token\n  hint: To replace a dead box: ${client.transport.program} site replace ${flags.name}\n`,
+        );
     }),
   );
 
   registerForSite(group, shell);
   registerListAndRevoke(group, shell);
+}
+
+async function hasBox(client: ApiClient, name: string): Promise<boolean> {
+  if (!(await client.child('cluster', name).catch(() => null))) return false;
+  const site = await client.resource(resourceKind('site'), name).catch(() => null);
+  return !(site && 'reason' in site && site.reason === 'revoked');
 }
 
 function registerListAndRevoke(group: Command, shell: Shell): void {

@@ -60,3 +60,11 @@ it('asks a person, but not a script, before other tokens end with a revoked one'
   expect(rig.backend.submitted).toHaveLength(1);
   expect((await rig.run(`token revoke ${id}`)).stdout).toBe(`token/${id} revoked\n`);
 });
+
+it('--on deletes the volume of one site, and nothing but volumes', async () => {
+  const volume = { name: 'db/data', instance: null, createdAtMs: NOW_MS };
+  rig.backend.keptVolumes.push({ ...volume, child: 'graz' }, { ...volume, child: 'ulm' });
+  expect((await rig.run('delete volume db/data --on ulm')).code).toBe(0);
+  expect(rig.backend.keptVolumes).toMatchObject([{ child: 'graz' }]);
+  expect((await rig.run('delete service db --on ulm')).stderr).toContain('only for volumes');
+});

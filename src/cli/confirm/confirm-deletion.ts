@@ -11,12 +11,12 @@ import { shownVolume } from '../namespaces.ts';
 export async function confirmDeletion(
   context: HookContext,
   references: readonly Reference[],
-  flags: { readonly yes?: boolean },
+  flags: { readonly on?: string; readonly yes?: boolean },
 ): Promise<void> {
   const namesOf = (kind: string) =>
     references.flatMap((one) => (one.kind === kind ? one.name : []));
   await confirmStopsAtAllSites(context, references, flags);
-  const facts = await describeErasures(context, namesOf('volume'));
+  const facts = await describeErasures(context, namesOf('volume'), flags.on);
   if (facts.length > 0) await confirmFacts(context.shell, facts, flags);
 }
 
@@ -41,12 +41,13 @@ export async function confirmStopsAtAllSites(
 async function describeErasures(
   { client, shell }: HookContext,
   names: readonly string[],
+  on: string | undefined,
 ): Promise<string[]> {
   // Deleting the record of a service's host folders leaves their files alone.
   const erased = names.filter((name) => !name.endsWith(`/${HOST_FOLDERS}`));
   const volumes = erased.length > 0 ? await unlessForbidden(client.volumes(), []) : [];
   return erased.flatMap((name) => {
-    const copies = volumes.filter((one) => one.name === name);
+    const copies = volumes.filter((one) => one.name === name && one.child === (on ?? one.child));
     // A copy in use is skipped, but all of them may be about to be released.
     const unused = copies.filter(({ instance }) => instance === null);
     const places = new Set((unused.length > 0 ? unused : copies).map(({ child }) => child));

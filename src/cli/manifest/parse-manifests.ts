@@ -39,6 +39,7 @@ export interface Manifest {
   /** See `PlacedResource`. */
   readonly localWork?: unknown;
   readonly survey?: readonly Resource[] | undefined;
+  readonly findSiteImages?: (() => string[]) | undefined;
 }
 
 export interface ParseOptions extends ProjectFlags {

@@ -26,6 +26,8 @@ export interface PlacedResource {
    * any site. They are not sent, and a service that is invalid without those values is missing.
    */
   readonly survey?: readonly Resource[] | undefined;
+  /** Lists the services whose image in `survey` is only a stand-in for a site's value. */
+  readonly findSiteImages?: (() => string[]) | undefined;
 }
 
 /** The flags that only a project has. They take precedence over its files. */

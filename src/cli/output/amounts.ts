@@ -20,7 +20,7 @@ export function readableBytes(bytes: number): string {
       const amount = bytes / size;
       return `${amount < 10 ? Number(amount.toFixed(1)) : Math.round(amount)}${unit}`;
     }
-  return String(Math.round(bytes));
+  return `${Math.round(bytes)}B`;
 }
 
 export function readableDistance(km: number): string {

@@ -43,7 +43,7 @@ export function roundBytes(bytes: number): string {
     const scale = amount >= 100 ? 1 : amount >= 10 ? 10 : 100;
     if (amount >= 1) return `${Math.floor(amount * scale) / scale}${unit}`;
   }
-  return String(Math.floor(bytes));
+  return `${Math.floor(bytes)}B`;
 }
 
 /**

@@ -57,6 +57,26 @@ export function volumeRoutes(api: Api): void {
 }
 
 function decisionRoutes(api: Api): void {
+  // An earlier version would ignore a parameter of the route above, and delete every copy.
+  api.post(
+    '/v1/volumes/:name/delete-copy',
+    {
+      schema: {
+        operationId: 'deleteVolumeCopy',
+        summary: 'Deletes a volume with its data at one node or site',
+        tags,
+        params: volumeParamsSchema,
+        body: z.strictObject({ child: nameSchema }),
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict', 'unreachable'] },
+    },
+    (request) => {
+      const [owner = '', name = ''] = request.params.name.split('/');
+      return request.backend.deleteVolume(owner, name, idempotencyKey(request), request.body.child);
+    },
+  );
+
   api.post(
     '/v1/volumes/:name/accept-loss',
     {

@@ -9,9 +9,12 @@ import { printable, type Shell } from '../../cli/shell.ts';
 import { scopeOfVolume } from '../../core/access/scopes.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
 import type { ServiceView } from '../../core/model/views/views.ts';
+import { describePolicy } from './describe-policy.ts';
 
 /** Covers the usual `stopGrace`, and the way of the node's report. */
 const WAIT_MS = 30_000;
+/** Once the instances are ready, only a report can still be on its way. */
+const SETTLED_WAIT_MS = 3_000;
 const POLL_MS = 500;
 
 /** The view of a service or of an application. */
@@ -47,14 +50,21 @@ export async function readUndoOffers(
   );
 }
 
-/** The section for `describe`. Empty unless a node has rolled back. */
-export async function describeUndoOffers(
+/** The sections for `describe`: the backup policy, and the offers after a rollback. */
+export async function describeData(
   client: ApiClient,
   owner: DataOwner,
   nowMs: number,
 ): Promise<string> {
+  const name = `${applicationOf(owner)}${owner.level ? `.${owner.level}` : ''}`;
+  const all = await unlessForbidden(client.volumes(), []);
+  const own = all.filter(({ application, policy }) => policy && application === name);
+  const policies = new Set(own.map((one) => printable(`${describePolicy({ volumes: [one] })}\n`)));
   const offers = await readUndoOffers(client, owner);
-  return offers?.size ? section('Data', formatOffers(offers, nowMs)) : '';
+  return [
+    policies.size > 0 ? section('Backups', [...policies].join('')) : '',
+    offers?.size ? section('Data', formatOffers(offers, nowMs)) : '',
+  ].join('');
 }
 
 /** Waits for the first node to roll back. `earlier` has the offers from before this rollback. */
@@ -63,8 +73,9 @@ export async function printUndoOffers(
   shell: Shell,
   owner: DataOwner,
   earlier?: UndoOffers | null,
+  isSettled = false,
 ): Promise<void> {
-  const endMs = performance.now() + WAIT_MS;
+  const endMs = performance.now() + (isSettled ? SETTLED_WAIT_MS : WAIT_MS);
   for (let isFirst = true; performance.now() < endMs; isFirst = false) {
     // A failure here must not hide the outcome of the command.
     const all = await readUndoOffers(client, owner).catch(() => null);

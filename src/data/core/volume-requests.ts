@@ -2,6 +2,7 @@
 
 import { ok, type Result } from '../../core/base/result.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
+import { isAbsent } from '../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { fullVolumeName, isHostFolders, ownerOfVolume } from '../../core/model/spec/volume.ts';
@@ -90,18 +91,21 @@ export function whyKept(
       );
     const users = state.instancesOf(service.key).filter((one) => isUsedBy(state.specOf(one)));
     const user = users.find((one) => one.child === child);
+    const spec = service.specs.get(service.generation);
+    const pending = isAbsent(spec)
+      ? `the removal of ${service.key} has not reached every site yet; try again when it has`
+      : null;
     if (user) {
-      const isStopping = service.deleting || user.leaving !== null;
+      const isStopping = service.deleting || user.leaving !== null || (spec && !isUsedBy(spec));
       const next = isStopping ? 'wait until it has stopped' : 'delete its service first';
-      return `volume ${owner}/${name} on ${child} is used by ${user.id}; ${next}`;
+      return pending ?? `volume ${owner}/${name} on ${child} is used by ${user.id}; ${next}`;
     }
     // A service that was applied in the meantime waits for the deletion to finish.
     if (isBeingDeleted(state, `${owner}/${name}`, child)) continue;
-    const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
     if (!service.deleting && !isComplete && spec && isUsedBy(spec))
-      return `service ${service.key} needs its volume ${name}; delete the service first`;
+      return pending ?? `service ${service.key} needs its volume ${name}; delete the service first`;
   }
   return null;
 }
@@ -116,7 +120,10 @@ export function servicesOf(state: OrchestratorState, owner: string): readonly Se
   });
 }
 
-/** One row for each copy of a volume. The host folders of a copy share a row. */
+/**
+ * One row for each volume at a child, and one for each further copy that an instance uses there.
+ * The host folders of a copy share a row.
+ */
 export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeView[] {
   const users = new DataUsers(state);
   const rows = new Map(
@@ -124,9 +131,12 @@ export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeVi
   );
   /** The instances that earlier rows show, each with its volume. */
   const listed = new Set<string>();
-  return [...rows.values()].map((record) => {
+  const places = new Set<string>();
+  return [...rows.values()].flatMap((record) => {
     const { child, createdAtMs, name } = record;
     const [instance = null, ...otherInstances] = takeUsers(state, record, listed);
+    if (instance === null && places.has(`${name} ${child}`)) return [];
+    places.add(`${name} ${child}`);
     const application = users.applicationOf(record);
     const policy = users.policyFor(record);
     const protections = state.volumes

@@ -1,8 +1,10 @@
 /** Services with volumes (state/exclusive-volumes, volumes/follow-own-data). */
 import { expect, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
+import { must } from '../../core/base/assert.ts';
 import { reportOf, TestOrchestrator, web } from '../../core/orchestrator/testing/site.ts';
-import { volumeViews } from './volume-requests.ts';
+import { dataRecord } from './testing.ts';
+import { volumeViews, whyKept } from './volume-requests.ts';
 
 const db = (more: Record<string, unknown> = {}) =>
   web({ replicas: 1, volumes: [{ name: 'data', path: 'data' }], ...more }, 'db');
@@ -201,4 +203,24 @@ test('a cluster keeps the volumes of its parent on their nodes, apart from its o
   site.converge(...NODES);
   expect(places(site)).toMatchObject({ 'db-9.3': kept });
   expect(volumeViews(site.core.state).map(({ name }) => name)).toEqual(['db/data', 'db.1/data']);
+});
+
+test('a spare copy at the same child is not a second row', () => {
+  const site = siteWith();
+  const [home] = homeOf(site);
+  site.core.state.volumes.add(dataRecord('db/data', home, { replica: 2 }));
+  expect(volumeViews(site.core.state)).toMatchObject([{ child: home, instance: 'db-1' }]);
+});
+
+test('a volume that only an outdated instance uses needs no further deletion', () => {
+  const site = siteWith();
+  const [home] = homeOf(site);
+  const why = () => whyKept(site.core.state, 'db', 'data', home);
+  expect(why()).toContain('delete its service first');
+  site.request(db({ volumes: [] }));
+  expect(why()).toContain('wait until it has stopped');
+  const { generation, specs } = must(site.core.state.services.get('db'), 'the service');
+  const application = { name: 'shop', isAbsent: true } as const;
+  specs.set(generation, { ...must(specs.get(generation), 'its spec'), application });
+  expect(why()).toContain('the removal of db has not reached every site');
 });

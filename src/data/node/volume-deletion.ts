@@ -56,22 +56,26 @@ export class VolumeDeletions {
   /**
    * Deletes the volume on all children where no instance needs it. Rejects with a CodedError if
    * there is no such child, or if one of them does not respond. For `owner`, see `volumeOwner`.
+   * With `only`, the other children keep their copies.
    */
   async delete(
     owner: string,
     name: string,
     sender?: Sender,
     key?: string,
+    only?: string,
   ): Promise<RequestOutcome> {
     const { state } = this.#components.driver.core;
     const records = state.volumes.of(owner).filter((one) => one.name === `${owner}/${name}`);
-    const children = [...new Set(records.map(({ child }) => child))];
+    const children = [...new Set(records.map(({ child }) => child))].filter(
+      (child) => child === (only ?? child),
+    );
     const reasons = children.flatMap((child) => whyKept(state, owner, name, child) ?? []);
     // A client repeats a request whose response it has lost, which may have deleted everything.
     const hasBegun = () => state.remembered.get(key ?? '')?.ok === true;
     if (reasons.length === children.length && !hasBegun())
       throw reasons[0] === undefined
-        ? new CodedError('not_found', `volume ${owner}/${name}`)
+        ? new CodedError('not_found', `volume ${owner}/${name}${only ? ` on ${only}` : ''}`)
         : new CodedError('conflict', reasons[0]);
     for (const child of children) {
       if (whyKept(state, owner, name, child) !== null) continue;

@@ -10,7 +10,6 @@ import { CodedError } from '../../core/model/errors.ts';
 import { READ_LOGS, READ_MATCHES } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
-import { formatTimestamp } from '../../formats/timed-lines.ts';
 import type { CallNode, NodeCallOptions } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -76,7 +75,7 @@ export class InstanceOutputs {
       if (source.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
       return this.#logsOf(source.child, source.id, options, source.node);
     };
-    if (sources.length > 1) return Readable.from(joinOutputs(sources, open, options));
+    if (sources.length > 1) return Readable.from(joinOutputs(sources, open, options.signal));
     if (sources[0]) return open(sources[0]);
     const instance = instanceToRead(id, core.viewContext(clock.nowMs()));
     if (!instance || !isReadable(scopeOfInstance(instance.id)))
@@ -170,11 +169,10 @@ export class InstanceOutputs {
 async function* joinOutputs(
   sources: readonly OutputSource[],
   open: (source: OutputSource) => Promise<Readable>,
-  { signal, timestamps }: OutputQuery,
+  signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   let isMidLine = false;
-  const lineOf = (text: string) =>
-    Buffer.from(`${isMidLine ? '\n' : ''}${timestamps ? formatTimestamp(0) : ''}${text}\n`);
+  const lineOf = (text: string) => Buffer.from(`${isMidLine ? '\n' : ''}${text}\n`);
   for (const source of sources) {
     yield lineOf(`==> ${[source.child, source.node].filter(Boolean).join('/')} <==`);
     isMidLine = false;

@@ -250,8 +250,8 @@ export class OrchestratorBackend {
     return volumeViews(this.#state, this.#components.driver.core.referenceMs);
   }
 
-  deleteVolume(owner: string, name: string, sender?: Sender, key?: string) {
-    return this.deletions.delete(owner, name, sender, key);
+  deleteVolume(...deletion: Parameters<VolumeDeletions['delete']>) {
+    return this.deletions.delete(...deletion);
   }
 
   events(afterSequence: number): readonly EventView[] {

@@ -84,6 +84,6 @@ function Difference({ result }: { readonly result: ApplyResult }) {
 function changedLines({ kind, name, before, after }: ApplyResult): string[] {
   if (!after) return [];
   const then = before ? comparableManifest(kind, name, before) : '';
-  const { hunks } = structuredPatch('', '', then, comparableManifest(kind, name, after));
+  const { hunks } = structuredPatch('', '', then, comparableManifest(kind, name, after, before));
   return hunks.flatMap(({ lines }, at) => (at === 0 ? lines : ['…', ...lines]));
 }

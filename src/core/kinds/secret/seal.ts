@@ -1,7 +1,7 @@
 /**
  * Seals and unseals a Secret.
  *
- *  - secrets/no-guess-is-confirmed: A value from a user who cannot read the secret always counts as
+ *  - access/no-guess-is-confirmed: A value from a user who cannot read the secret always counts as
  *    new. Its digest gets a new salt, so nothing that compares digests can confirm a guess.
  */
 import type { SecretCipher } from '../../model/spec/secrets.ts';

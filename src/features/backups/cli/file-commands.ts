@@ -99,6 +99,7 @@ function addArchiveCommands(group: Command, shell: Shell): void {
         await replaceFile(path, archive).catch((error: unknown) => {
           throw copyFailure(error, file);
         });
+        shell.stdout.write(`${volume} exported to ${file}\n`);
       }),
   );
 

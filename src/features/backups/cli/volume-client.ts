@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip, gzipSync } from 'node:zlib';
 import type { Command } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
+import { StreamBroken } from '../../../cli/api/failures.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
@@ -77,10 +78,23 @@ export class VolumeClient {
     return { items, isComplete: problems.length === 0 };
   }
 
-  readFiles(query: Omit<FilesQuery, 'name'>): AsyncIterable<Buffer> {
+  async *readFiles(query: Omit<FilesQuery, 'name'>): AsyncGenerator<Buffer> {
     const path = targetOf(READ_FILES, { ...this.target, ...query });
     const compressed = Readable.from(this.transport.stream(path, 'application/octet-stream'));
-    return pipeline(compressed, createGunzip(), () => undefined);
+    try {
+      yield* pipeline(compressed, createGunzip(), () => undefined);
+    } catch (error) {
+      if (!(error instanceof StreamBroken)) throw error;
+      // Any link on the way may have failed, and a site's uplink is the likeliest.
+      const { name, on = 'its node' } = this.target;
+      const hint = 'See which sites are online: tendril get sites. Then try again.';
+      throw new HintedError(
+        'unreachable',
+        `the transfer of ${name} from ${on} broke off`,
+        [],
+        hint,
+      );
+    }
   }
 
   /** Starts a job, sends it `input`, and waits for its end. Rejects with the job's error. */

@@ -94,6 +94,7 @@ export const composeFormat: ProjectFormat = {
       members,
       localWork,
       survey: application.source && application.manifests.map(({ resource }) => resource),
+      findSiteImages: application.findSiteImages,
       line: 1,
       place: shown(start),
     });

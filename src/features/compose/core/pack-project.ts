@@ -14,6 +14,8 @@ export interface PackedProject extends ComposeApplication {
   readonly source?: ProjectSource;
   /** The services whose builds read a variable that only sites can have. */
   readonly unbuildable?: readonly string[];
+  /** Lists the services whose image reads such a variable. It converts the project again. */
+  readonly findSiteImages?: () => string[];
 }
 
 /** A value that is valid in most fields, including ports, tags and amounts. */
@@ -54,7 +56,14 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   };
   // Only the orchestrator knows which variables are not set.
   const notes = outcome.value.notes.filter(({ message }) => !UNSET_NOTE.test(message));
-  return ok({ ...outcome.value, notes, source, unbuildable: findUnbuildable(input, survey) });
+  const unbuildable = findUnbuildable(input, survey);
+  const findSiteImages = () => {
+    const other = imagesOf(convertCompose({ ...input, standIn: `${STAND_IN}0` }));
+    return [...imagesOf(survey)].flatMap(([name, image]) =>
+      (other.get(name) ?? image) === image ? [] : name,
+    );
+  };
+  return ok({ ...outcome.value, notes, source, unbuildable, findSiteImages });
 }
 
 /** Surveys the project again with another stand-in, which changes exactly these builds. */
@@ -64,6 +73,16 @@ function findUnbuildable(input: ComposeInput, survey: ReturnType<typeof convertC
   const others = other.ok ? other.value.builds : [];
   return survey.value.builds.flatMap((build) =>
     others.some((one) => isEqual({ ...one, image: build.image }, build)) ? [] : build.service,
+  );
+}
+
+/** By service, except for those that are built. */
+function imagesOf(survey: ReturnType<typeof convertCompose>): Map<string, unknown> {
+  const { builds = [], manifests = [] } = survey.ok ? survey.value : {};
+  return new Map(
+    manifests
+      .filter(({ resource }) => !builds.some(({ service }) => service === resource.metadata.name))
+      .map(({ resource }) => [resource.metadata.name, Object(resource.spec).image]),
   );
 }
 

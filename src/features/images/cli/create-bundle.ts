@@ -56,6 +56,12 @@ export class BundleWriter {
     const { resource } = manifest;
     const namespace = namespaceOf(resource.metadata.name);
     // The services of a per-site project are known only with the variables of this machine.
+    const [unknown] = manifest.findSiteImages?.() ?? [];
+    if (unknown !== undefined)
+      throw new CodedError(
+        'invalid_request',
+        `the image of ${unknown} reads a variable that is not set here; set it in .env to the value that the site has`,
+      );
     const additions = (resource.spec as ApplicationSpec).source?.additions;
     const programs = manifest.survey?.map((one) =>
       additions ? withAdditions(one, additions) : one,

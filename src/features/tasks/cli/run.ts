@@ -33,6 +33,7 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Runs a command on a node, shows its output, and exits with its exit code. Ctrl-C also stops the command. A local .wasm or .mjs file runs as a module and needs nothing installed on the node.',
     )
+    .usage('[options] -- <command...>')
     .argument('<command...>', 'program and arguments, after --')
     .option('--on <labels>', 'only on nodes with these labels, for example arch=arm64', labels)
     .option(

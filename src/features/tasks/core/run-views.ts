@@ -40,9 +40,13 @@ export function runView(run: TaskRun): RunView {
     parts: parts.flatMap((part, index) => {
       const attempt = attemptId({ run, part, index });
       if (part.isExcluded) return [];
-      return (part.end ?? part.progress)?.places
-        ? placeViews(part, attempt)
-        : partView(part, attempt);
+      if (!(part.end ?? part.progress)?.places) return partView(part, attempt);
+      const places = placeViews(part, attempt);
+      // The cluster has failed although none of its nodes has, if its output files were refused.
+      const isExplained = places.some(({ state }) => state === 'FAILED' || state === 'TIMED_OUT');
+      return part.end?.state === 'FAILED' && !isExplained
+        ? [...places, partView(part, attempt)]
+        : places;
     }),
   };
 }

@@ -4,7 +4,7 @@ import type { ResourceHooks } from '../../../cli/feature.ts';
 import { shownVolume } from '../../../cli/namespaces.ts';
 import { waitUntilDeleted } from '../../../cli/wait-stopped.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
-import { describeUndoOffers } from '../../../data/cli/undo-offers.ts';
+import { describeData } from '../../../data/cli/undo-offers.ts';
 import { readApplication } from './application-client.ts';
 import { formatApplication } from './format-application.ts';
 import { waitForApplication } from './wait-for-application.ts';
@@ -21,7 +21,7 @@ export const hooks: ResourceHooks = {
       (one) => `${splitServiceKey(one.name).name}${view.level ? `.${view.level}` : ''}/`,
     );
     const own = volumes.filter((volume) => owners.some((owner) => volume.name.startsWith(owner)));
-    const offers = await describeUndoOffers(client, view, context.nowMs);
+    const offers = await describeData(client, view, context.nowMs);
     const names = own.map((volume) => shownVolume(volume.name, volumes, context.namespace));
     return formatApplication(view, names, events, context) + offers;
   },

@@ -44,8 +44,9 @@ export async function updateService(
     const sent = await send(client, target);
     const hurried = (flags.now && (await expedite(client, target))) || sent;
     const { effect } = sent.effect === 'unchanged' ? hurried : sent;
-    const offerUndo = async () => {
-      if (owner && effect !== 'unchanged') await printUndoOffers(client, shell, owner, earlier);
+    const offerUndo = async (isSettled = false) => {
+      if (owner && effect !== 'unchanged')
+        await printUndoOffers(client, shell, owner, earlier, isSettled);
     };
     const fixed = effect === 'unchanged' ? effect : changed;
     const message = typeof changed === 'string' ? fixed : await changed(client, target, effect);
@@ -59,7 +60,7 @@ export async function updateService(
         await offerUndo();
       throw error;
     }
-    await offerUndo();
+    await offerUndo(flags.wait);
     if (flags.wait && !flags.allowSkipped)
       await (await import('../../../cli/require-all-sites.ts')).requireAllSites(client, [target]);
   });

@@ -409,6 +409,19 @@ describe('a run that a site spreads over its nodes', () => {
     expect([site.queue.runs.size, taskToRead(site.queue, 'a.0.1')]).toEqual([0, outputs]);
   });
 
+  it('says why its output files were refused', () => {
+    const root = new Level('root');
+    root.submit('a', { parallel: 'per-site', outputs: [{ path: 'o', object: `o/\${node.name}` }] });
+    const outputs = [{ sha256: 'ab'.repeat(32), bytes: 3 }];
+    const places = [{ node: 'box', outcome: 'succeeded', outputs } as const];
+    root.result('jena', 'a.0.1', { places });
+    root.result('ulm', 'a.1.1', { places });
+    for (const effect of root.featureEffects.splice(0))
+      if (effect.type === 'fetchOutputs') root.step({ ...effect, type: 'outputsFetched' });
+    expect(root.parts('a')).toEqual(['jena/box SUCCEEDED', 'ulm/box SUCCEEDED', 'ulm FAILED']);
+    expect(root.run('a').parts[2]?.reason).toContain('would replace o/box');
+  });
+
   it('artifacts/expired-bytes-go: leaves its expiring files to be removed', () => {
     const [root, site] = [new Level('root'), new Level('site')];
     const input = { sha256: 'ab'.repeat(32), bytes: 3 };
