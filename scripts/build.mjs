@@ -25,7 +25,6 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { hardenZod } from './steps/harden-zod.mjs';
 import { withoutMqttLengthCache } from './steps/mqtt-length-cache.mjs';
 import { bundledPackages, noticesOf } from './steps/notices.mjs';
 
@@ -49,7 +48,7 @@ const programs = [
 /** Inputs of every program, besides its own sources. */
 const commonInputs = [
   'scripts/build.mjs',
-  'scripts/steps/harden-zod.mjs',
+  'scripts/steps/mqtt-length-cache.mjs',
   'scripts/steps/notices.mjs',
   'package.json',
   'package-lock.json',
@@ -158,7 +157,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, withoutAcmeExtras, withoutMqttLengthCache, hardenZod, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, withoutMqttLengthCache, ...plugins],
     logLevel: 'warning',
     ...options,
   });

@@ -9,6 +9,7 @@ import {
 import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { CodedError, ERRORS, type ErrorCode, withoutTitle } from '../core/model/errors.ts';
+import { parseBounded } from '../core/model/validation.ts';
 import { isTooDense } from '../formats/json-density.ts';
 import { BodyTooLarge, readBody } from './http-client.ts';
 
@@ -82,7 +83,7 @@ export function parseResponse(status: number, body: string, host: string): unkno
  * newer orchestrator sends an unknown code, the message is kept.
  */
 export function parseApiError(body: unknown): CodedError | null {
-  const error = errorBodySchema.safeParse(body).data?.error;
+  const error = parseBounded(errorBodySchema, body).data?.error;
   if (!error) return null;
   if (!Object.hasOwn(ERRORS, error.code))
     return new CodedError('internal', `${error.code}: ${error.message}`, error.details);

@@ -7,6 +7,7 @@ import {
   encodeMessage,
   type UpMessage,
 } from '../../core/model/messages/messages.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import { isTooDense, padIfDense } from '../../formats/json-density.ts';
 
 /** Totals since the start, for metrics. Byte counts cover only the payloads. */
@@ -27,12 +28,9 @@ export function newCounters(): UplinkCounters {
 export type Warn = (message: string, details: Readonly<Record<string, string | number>>) => void;
 
 /**
- * Parse options that make zod stop at the first issue. Otherwise a message with a hundred thousand
- * invalid instances has a million issues, and zod throws a RangeError. `abortEarly` is
- * undocumented, but zod's own `validate` sets it. `reportInput` is at its default, and is only
- * there because the type requires a documented option. `async` is preset because zod copies this
- * object and sets that field for each message, and adding a new field would take longer than
- * validating a heartbeat.
+ * Only the first error is reported, so even a small message stops there. `reportInput` is at its
+ * default, because the type requires a documented option. `async` is preset because zod would add
+ * it to a copy of this object, which takes longer than validating a heartbeat.
  */
 const FIRST_ISSUE = { reportInput: false, abortEarly: true, async: false };
 
@@ -81,7 +79,7 @@ export function decode<T extends { readonly type: string }>(
   } catch {
     return refuse('it is not JSON');
   }
-  const parsed = schema.safeParse(json, FIRST_ISSUE);
+  const parsed = parseBounded(schema, json, FIRST_ISSUE);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
     return refuse(

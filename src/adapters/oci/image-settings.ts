@@ -8,6 +8,7 @@ import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import type { LocalImage } from '../../ports/local-image.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import { DEVICE_GROUP } from '../shared/containers/container-mounts.ts';
@@ -54,7 +55,10 @@ const HIGHEST_ID = 2 ** 31 - 1;
 
 export async function readImageSettings({ config }: LocalImage): Promise<ImageSettings> {
   const isSmall = config.bytes <= limits.imageSettingsBytes;
-  const parsed = imageSchema.safeParse(isSmall && parseJson(await readFile(config.path, 'utf8')));
+  const parsed = parseBounded(
+    imageSchema,
+    isSmall && parseJson(await readFile(config.path, 'utf8')),
+  );
   if (parsed.success) return parsed.data.config ?? {};
   throw new CodedError('runtime_failed', "the image's configuration is invalid or too large");
 }

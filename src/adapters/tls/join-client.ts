@@ -7,7 +7,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import * as z from 'zod/mini';
+import type * as z from 'zod/mini';
 import { CLOCK_SKEW_MAX_MS } from '../../core/base/clock-history.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import {
@@ -24,6 +24,7 @@ import {
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { PROTOCOL_VERSION } from '../../core/model/protocol-version.ts';
 import { isTokenOfLearner, parseToken } from '../../core/model/token.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import { childOf, replicaOf } from '../../formats/identity-name.ts';
 import { lineageOf } from '../../formats/pinned-ca.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -255,7 +256,7 @@ export async function renewAtParent(
 
 /** Throws `unreachable` if the response does not match. */
 export function readResponse<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
-  const parsed = z.safeParse(schema, answer);
+  const parsed = parseBounded(schema, answer);
   if (!parsed.success)
     throw new CodedError('unreachable', 'the server is not a tendril orchestrator');
   return parsed.data;

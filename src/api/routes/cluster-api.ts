@@ -5,6 +5,7 @@ import { ACCEPT_HEADER } from '../../changes/core/change.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import {
   completeUpgrade,
   isUpgrade,
@@ -101,7 +102,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           return;
         }
         const labels =
-          labelling && tolerant(labelNodeBodySchema).safeParse(parseJson(labelling)).data;
+          labelling && parseBounded(tolerant(labelNodeBodySchema), parseJson(labelling)).data;
         if (labels && answer.statusCode === 200)
           await confirmForwarded(request, name, labels).catch((error: unknown) => {
             answer.destroy();

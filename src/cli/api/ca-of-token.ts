@@ -2,6 +2,7 @@
 
 import { caResponseSchema } from '../../core/model/messages/join.ts';
 import { isSiteToken, isTokenOfUser, parseToken } from '../../core/model/token.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import { leadsToCa } from '../../formats/endorsements.ts';
 import { fingerprintOfCa, followRotations, lineageOf } from '../../formats/pinned-ca.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
@@ -19,7 +20,7 @@ export function caOfToken(
   answer: unknown,
 ): string | null {
   if (!isRecord(answer) || typeof answer.caPem !== 'string') return null;
-  const shown = isTokenOfUser(token) ? caResponseSchema.safeParse(answer).data : undefined;
+  const shown = isTokenOfUser(token) ? parseBounded(caResponseSchema, answer).data : undefined;
   // A site token already names its own cluster's CA, so no path to a cluster below applies.
   const wanted = { fingerprint, path: isSiteToken(token) ? [] : site };
   const isTrusted = leadsToCa(wanted, answer.caPem, shown?.endorsements ?? [], Date.now());
@@ -35,7 +36,7 @@ export function credentialAfterRotation(
   trusted: string,
   answer: unknown,
 ): Credential | null {
-  const history = caResponseSchema.safeParse(answer).data;
+  const history = parseBounded(caResponseSchema, answer).data;
   if (!history?.formerCas) return null;
   const [lineage, parsed] = [lineageOf(history), parseToken(token)];
   const needed = [

@@ -12,6 +12,7 @@ import * as z from 'zod/mini';
 import { isEqual } from '../base/equal.ts';
 
 type Schema = z.core.$ZodType;
+type Definition = z.core.$ZodTypes['_zod']['def'];
 type Fields = Readonly<Record<string, Schema>>;
 
 const manifestChecks = new WeakSet<z.core.$ZodCheck<never>>();
@@ -26,37 +27,69 @@ export function forManifests<C extends z.core.$ZodCheck<never>>(check: C): C {
 }
 
 /** Returns a schema like this one that ignores unknown fields, and keeps all of its checks. */
-export const extensible = createRewriter(() => true);
+export const extensible = createRewriter((def) => (isStrict(def) ? { catchall: undefined } : {}));
 
 /** Like `extensible`, but without the checks that are marked with `forManifests`. */
-export const tolerant = createRewriter((check) => !manifestChecks.has(check));
+export const tolerant = createRewriter((def) => ({
+  ...(isStrict(def) && { catchall: undefined }),
+  ...(def.checks?.some((check) => manifestChecks.has(check)) && {
+    checks: def.checks.filter((check) => !manifestChecks.has(check)),
+  }),
+}));
 
-function createRewriter(isKept: (check: z.core.$ZodCheck<never>) => boolean) {
+/**
+ * V8 allocates an array of 1,000 for the key "999", unless the object has had a far larger key. A
+ * record with three such keys would take 40 kB (ADR 0020).
+ */
+const keepSparse = observe(({ value }) => {
+  if (typeof value !== 'object' || value === null || 2 ** 31 in value) return;
+  for (const key in value) {
+    // Numeric keys come first.
+    if (key < ':' && Reflect.set(value, 2 ** 31, 0)) Reflect.deleteProperty(value, 2 ** 31);
+    return;
+  }
+});
+
+/** A check that never fails, and also sees values that have errors. */
+export function observe(look: (payload: z.core.ParsePayload) => void): z.core.$ZodCheck<never> {
+  const when = (payload: z.core.ParsePayload) => {
+    look(payload);
+    return false;
+  };
+  return z.refine(() => true, { when });
+}
+
+/**
+ * Returns a function that copies a schema, with the fields that `change` returns for each of its
+ * definitions. The records of the copy stay small even if they have numeric keys.
+ */
+export function createRewriter(change: (def: Definition) => object) {
   const cache = new WeakMap<Schema, Schema>();
   return function rewrite<S extends Schema>(schema: S): S {
     const cached = cache.get(schema);
     if (cached) return cached as S;
-    const { def } = schema._zod;
-    const parts = rewriteParts(schema, rewrite);
-    const checks = (def.checks ?? []).filter(isKept);
+    const { def } = (schema as Schema as z.core.$ZodTypes)._zod;
+    const parts = rewriteParts(def, rewrite);
+    const copy = { ...def, ...parts };
+    Object.assign(copy, change(copy));
+    const hasFreeKeys = def.type === 'record' || (def.type === 'object' && isLoose(def));
+    if (hasFreeKeys) copy.checks = [keepSparse, ...(copy.checks ?? [])];
     // Copies cost start-up time and memory.
-    const isSame =
-      checks.length === (def.checks?.length ?? 0) &&
-      Object.entries(parts).every(([name, value]) => Reflect.get(def, name) === value);
-    const rewritten = isSame ? schema : z.clone(schema, { ...def, ...parts, checks });
+    const isSame = [...Object.keys(parts), 'checks'].every(
+      (name) => Reflect.get(def, name) === Reflect.get(copy, name),
+    );
+    const rewritten = isSame ? schema : z.clone(schema, copy);
     cache.set(schema, rewritten);
     return rewritten;
   };
 }
 
 /** Returns the fields of the schema's definition that hold other schemas, after `rewrite`. */
-function rewriteParts(schema: Schema, rewrite: (part: Schema) => Schema): object {
-  const { def } = (schema as z.core.$ZodTypes)._zod;
+function rewriteParts(def: Definition, rewrite: (part: Schema) => Schema): object {
   switch (def.type) {
     case 'object': {
       const fields = Object.entries(def.shape as Fields).map(([name, one]) => [name, rewrite(one)]);
-      const catchall = isLoose(def) ? def.catchall : undefined;
-      return { shape: Object.fromEntries(fields), catchall };
+      return { shape: Object.fromEntries(fields), catchall: def.catchall && rewrite(def.catchall) };
     }
     case 'array':
       return { element: rewrite(def.element) };
@@ -71,6 +104,10 @@ function rewriteParts(schema: Schema, rewrite: (part: Schema) => Schema): object
     default:
       return 'innerType' in def ? { innerType: rewrite(def.innerType) } : {};
   }
+}
+
+function isStrict(def: Definition): boolean {
+  return def.type === 'object' && !isLoose(def);
 }
 
 /** Whether unknown fields are part of the value, as they are in a variant. */

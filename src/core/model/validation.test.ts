@@ -149,7 +149,6 @@ describe('validate', () => {
 
   test('handles more errors than the schema library can', () => {
     const schema = z.object({ all: z.array(z.object({ value: z.int() })) });
-    // Whether more errors follow depends on the size of the stack, which is larger in a thread.
     const [first] = wrong(schema, { all: Array.from({ length: 150_000 }, () => ({})) });
     expect(first).toBe('all[0].value: is missing; expected a whole number');
   });

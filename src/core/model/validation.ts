@@ -8,6 +8,7 @@
 import * as z from 'zod/mini';
 import { limits } from '../base/limits/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
+import { createRewriter, observe } from './compatibility.ts';
 import type { ErrorDetail } from './errors.ts';
 
 type Issue = z.core.$ZodIssue;
@@ -28,26 +29,62 @@ export function validate<S extends z.core.$ZodType>(
   value: unknown,
 ): Result<z.output<S>, readonly Finding[]> {
   const wording = new ErrorWording();
-  const parsed = parse(schema, value, { error: wording.message });
+  const parsed = parseBounded(schema, value, { error: wording.message });
   if (parsed.success) return ok(parsed.data);
   return refused(flattenAll(parsed.error.issues, [], wording));
 }
 
-function parse<S extends z.core.$ZodType>(
+/**
+ * Like `safeParse`, for input from a user or from another machine. zod collects every error, so a
+ * megabyte of empty objects would take a gigabyte to validate (ADR 0020). The values are therefore
+ * counted first, and the validation of a large input stops early.
+ */
+export function parseBounded<S extends z.core.$ZodType>(
   schema: S,
   value: unknown,
-  options: z.core.ParseContext<z.core.$ZodIssue>,
-) {
+  options?: z.core.ParseContext<Issue>,
+): z.core.util.SafeParseResult<z.output<S>> {
+  if (!isLarge(value)) return z.safeParse(schema, value, options);
+  // `abortEarly` is undocumented. It ends lists and objects at the first value of the wrong type.
+  const early = { ...options, abortEarly: true };
+  // A check may validate a part of its value.
+  const outerErrors = errors;
+  errors = 0;
   try {
-    return z.safeParse(schema, value, options);
-  } catch (error) {
-    // zod overflows the stack at a few hundred thousand issues. In that case, retry with
-    // `abortEarly`, which stops at the first one.
-    if (!(error instanceof RangeError)) throw error;
-    const firstIssue = { ...options, abortEarly: true };
-    return z.safeParse(schema, value, firstIssue);
+    return z.safeParse(withErrorLimit(schema), value, early);
+  } catch (thrown) {
+    if (errors <= limits.fullyValidatedValues) throw thrown;
+    const issue = { code: 'custom' as const, path: [], message: 'has too many errors' };
+    return { success: false, error: new z.core.$ZodError([issue]) as z.core.$ZodError<never> };
+  } finally {
+    errors = outerErrors;
   }
 }
+
+function isLarge(value: unknown): boolean {
+  const values = [value];
+  for (const one of values)
+    if (typeof one === 'object' && one !== null && !ArrayBuffer.isView(one))
+      for (const part of Array.isArray(one) ? one : Object.values(one))
+        if (values.push(part) > limits.fullyValidatedValues) return true;
+  return false;
+}
+
+let errors = 0;
+
+/** Ends a validation that `abortEarly` does not: in a record, or after a failed check. */
+const countErrors = observe(({ issues }) => {
+  errors += issues.length;
+  if (errors > limits.fullyValidatedValues) throw new RangeError('too many errors');
+});
+
+const withErrorLimit = createRewriter((def) => {
+  const counted = (part: z.core.$ZodType) => (part as z.ZodMiniType<never>).check(countErrors);
+  if (def.type === 'array') return { element: counted(def.element) };
+  if (def.type === 'record')
+    return { keyType: counted(def.keyType), valueType: counted(def.valueType) };
+  return def.type === 'object' && def.catchall ? { catchall: counted(def.catchall) } : {};
+});
 
 function flattenAll(issues: readonly Issue[], path: Path, wording: ErrorWording): Finding[] {
   const some = issues.slice(0, limits.errorDetails);

@@ -4,6 +4,7 @@
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import { type PeerReport, peerReportSchema } from '../../core/model/messages/peer-report.ts';
+import { parseBounded } from '../../core/model/validation.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 
 /**
@@ -37,7 +38,7 @@ export function encodeReport(
 /** Decodes the report attached to a vote, or returns null if it is invalid. */
 export function decodeReport(attachment: Uint8Array): PeerReport | null {
   try {
-    const parsed = peerReportSchema.safeParse(JSON.parse(new TextDecoder().decode(attachment)));
+    const parsed = parseBounded(peerReportSchema, JSON.parse(new TextDecoder().decode(attachment)));
     return parsed.success ? parsed.data : null;
   } catch {
     return null;

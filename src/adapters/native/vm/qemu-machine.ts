@@ -11,6 +11,7 @@ import { Condition } from '../../../async/condition.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { MachineFacts } from '../../../services/live-migration/core/machine-facts.ts';
 import {
@@ -328,7 +329,7 @@ export class QemuMachine {
     query: Query,
     parameters?: object,
   ): Promise<Answer<Query>> {
-    const { data } = answers[query].safeParse(await this.#qmp.execute(query, parameters));
+    const { data } = parseBounded(answers[query], await this.#qmp.execute(query, parameters));
     if (data === undefined)
       throw new CodedError('runtime_failed', `QEMU: ${query}: invalid response`);
     return data as Answer<Query>;

@@ -8,6 +8,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { CodedError } from '../errors.ts';
+import { parseBounded } from '../validation.ts';
 import { fileAccessOf, ownerIdSchema } from './fields.ts';
 import { pathSchema } from './paths.ts';
 
@@ -98,7 +99,7 @@ export function writeFolder(files: readonly FolderFile[]): string {
  * Decodes a folder blob into its list of files. Throws `artifact_damaged` if the blob is invalid.
  */
 export function readFolder(text: string): readonly FolderFile[] {
-  const folder = folderSchema.safeParse(parseJson(text));
+  const folder = parseBounded(folderSchema, parseJson(text));
   if (!folder.success) throw new CodedError('artifact_damaged', 'its list of files is not valid');
   return folder.data.files;
 }

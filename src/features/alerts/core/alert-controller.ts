@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { takeWithinBytes } from '../../../core/model/messages/json-size.ts';
 import type { Report } from '../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../core/model/messages/peer-report.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ControllerInput } from '../../../core/orchestrator/contract.ts';
 import type { FeatureController } from '../../../core/orchestrator/feature.ts';
@@ -114,7 +115,7 @@ export class AlertController implements FeatureController {
 
   peerReported({ children }: PeerReport): void {
     for (const { features, name } of children) {
-      const { data } = nodeAlertsSchema.safeParse(features?.alerts);
+      const { data } = parseBounded(nodeAlertsSchema, features?.alerts);
       if (data && this.#context.state.children.has(name)) this.#atPeers.set(name, data);
     }
   }

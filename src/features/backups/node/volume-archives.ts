@@ -16,6 +16,7 @@ import {
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES, VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { requireSpace, whileSpaceLasts } from '../../../data/node/disk-space.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
@@ -98,7 +99,7 @@ export async function importVolume(
 function readReleases(head: Buffer): DataRelease[] {
   const [, encoded = ''] = RELEASES_COMMENT.exec(head.toString('latin1', TAR_BLOCK_BYTES)) ?? [];
   const json = Buffer.from(encoded, 'base64url').toString();
-  return extensible(dataReleasesSchema).safeParse(parseJson(json)).data ?? [];
+  return parseBounded(extensible(dataReleasesSchema), parseJson(json)).data ?? [];
 }
 
 /** Stops the application for the copy, because a program may overwrite its files when it exits. */

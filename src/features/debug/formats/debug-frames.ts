@@ -9,6 +9,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { ChunkReader } from '../../../formats/chunk-reader.ts';
 import {
   type DebugControl,
@@ -51,7 +52,7 @@ export function parseFrame(frame: Buffer): DebugFrame | null {
   if (channel === undefined) return null;
   const bytes = frame.subarray(1);
   if (channel !== 'control') return { type: channel, bytes };
-  return debugControlSchema.safeParse(parseJson(bytes.toString())).data ?? null;
+  return parseBounded(debugControlSchema, parseJson(bytes.toString())).data ?? null;
 }
 
 /** Encodes an order as the value of `DEBUG_HEADER`. */
@@ -61,7 +62,7 @@ export function formatOrder(order: DebugOrder): string {
 
 export function parseOrder(header: unknown): DebugOrder {
   const json = Buffer.from(String(header), 'base64url').toString();
-  const order = extensible(debugOrderSchema).safeParse(parseJson(json));
+  const order = parseBounded(extensible(debugOrderSchema), parseJson(json));
   if (order.success) return order.data;
   throw new CodedError(
     'node_unsuitable',

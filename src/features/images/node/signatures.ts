@@ -6,6 +6,7 @@ import { createPublicKey, verify } from 'node:crypto';
 import * as z from 'zod/mini';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { imageLimits } from '../core/limits.ts';
 import { hashOfDigest } from '../core/names.ts';
 import { type OciDescriptor, ociIndexSchema, ociManifestSchema } from '../core/oci.ts';
@@ -51,13 +52,13 @@ async function listSignatureLayers(client: RegistryClient, digest: string) {
   // A registry without the referrers API may refuse the request with any status.
   const index =
     (await read('referrers', digest).catch(() => null)) ?? (await read('manifests', tag));
-  const referrers = ociIndexSchema.safeParse(index).data?.manifests ?? [];
+  const referrers = parseBounded(ociIndexSchema, index).data?.manifests ?? [];
   const versions = referrers.slice(-imageLimits.imageSignatures).map((one) => one.digest);
   const manifests = await Promise.all(
     [`${tag}.sig`, ...versions].map((one) => read('manifests', one)),
   );
   return manifests
-    .flatMap((manifest) => ociManifestSchema.safeParse(manifest).data?.layers ?? [])
+    .flatMap((manifest) => parseBounded(ociManifestSchema, manifest).data?.layers ?? [])
     .filter(({ mediaType = '' }) => /cosign\.simplesigning|sigstore\.bundle/.test(mediaType))
     .slice(-imageLimits.imageSignatures);
 }
@@ -75,10 +76,10 @@ async function readSignature(
   const simple = simplePayloadSchema.safeParse(document).data?.critical.image;
   if (signature && simple?.['docker-manifest-digest'] === digest)
     return { message: blob.bytes, signature };
-  const envelope = bundleSchema.safeParse(document).data?.dsseEnvelope;
+  const envelope = parseBounded(bundleSchema, document).data?.dsseEnvelope;
   if (!envelope) return null;
   const payload = Buffer.from(envelope.payload, 'base64');
-  const statement = statementSchema.safeParse(parseJson(payload.toString())).data;
+  const statement = parseBounded(statementSchema, parseJson(payload.toString())).data;
   if (!statement?.subject.some((one) => one.digest.sha256 === hashOfDigest(digest))) return null;
   // The pre-authentication encoding of DSSE 1.0.
   const head = `DSSEv1 ${envelope.payloadType.length} ${envelope.payloadType} ${payload.length} `;

@@ -5,6 +5,7 @@ import { tolerant } from '../../../core/model/compatibility.ts';
 import type { InventoryItem, KeptSettings } from '../../../core/model/messages/inventory.ts';
 import type { Hello, Report, UpMessage } from '../../../core/model/messages/messages.ts';
 import { storedSpecSchema } from '../../../core/model/spec/stored-spec.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { hasKeyEnded } from '../../../core/orchestrator/access/revocations.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
@@ -82,7 +83,7 @@ export class HeldChildren {
     inventory.revocations = revocations;
     inventory.settings = part.settings;
     for (const item of part.items) {
-      const spec = tolerant(storedSpecSchema).safeParse(item.spec).data;
+      const spec = parseBounded(tolerant(storedSpecSchema), item.spec).data;
       if (!spec || inventory.length > recoveryLimits.inventoryLength) {
         this.#arriving.delete(child);
         this.#warn(member, 'stays held: its list of assignments is invalid or too large');

@@ -14,6 +14,7 @@ import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { runtimeError, serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { borrowedVolumesSchema } from '../../../core/model/spec/volume.ts';
 import { checkModule } from '../../../core/model/spec/wasm.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { taskLimits } from './limits.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
 
@@ -119,7 +120,7 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
 /** Validates the constraints between a program's fields, so that `workOf` cannot throw later. */
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
-  const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
+  const { data, error } = parseBounded(serviceSpecSchema, partsOf(context.value).program);
   const { inputs, outputs, runtime, uses, volumes } = context.value;
   const refuse = (path: PropertyKey[], message: string) =>
     void context.issues.push({ code: 'custom', input: context.value, message, path });

@@ -5,6 +5,7 @@ import type { ApiFeature, ForwardedRequest } from '../../../api/feature.ts';
 import { readBodyText } from '../../../api/request-body.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { listOrderedBlobs, upgradeOrderSchema } from '../core/schema.ts';
 import { type UpgradeRouter, upgradeRoutes } from './routes.ts';
 
@@ -32,7 +33,7 @@ async function readUpgradeOrder(
   context: RouteContext,
 ): Promise<string> {
   const text = await readBodyText(request, context, 'the upgrade request');
-  const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
+  const order = parseBounded(tolerant(upgradeOrderSchema), parseJson(text)).data;
   if (order && request.backend.may('system.write'))
     for (const sha256 of listOrderedBlobs(order)) router.allowPackage(cluster, sha256);
   return text;

@@ -3,6 +3,7 @@ import { forwardBelow, splitBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { nodeConnectionsSchema, nodeParamsSchema } from '../../../api/schemas.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { callNode } from '../../../io/node-client.ts';
 import { LIST_CONNECTIONS } from '../core/node-calls.ts';
 
@@ -33,7 +34,9 @@ export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
         const path = `/v1/nodes/${encodeURIComponent(below.rest)}/connections`;
         const call = { method: 'GET', path, signal };
         const answer = await forwardBelow({ ...context, backend }, call, below.child);
-        return tolerant(nodeConnectionsSchema).parse(answer);
+        const parsed = parseBounded(tolerant(nodeConnectionsSchema), answer);
+        if (!parsed.success) throw parsed.error;
+        return parsed.data;
       }
       const dialer = { clock, dial: backend.dialNode };
       const all = await callNode(dialer, name, LIST_CONNECTIONS, {}, { signal });

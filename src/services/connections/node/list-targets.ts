@@ -12,6 +12,7 @@ import {
   type ServiceTarget,
   serviceTargetsSchema,
 } from '../../../core/model/messages/connections.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 
 /** Asks the other end for the ready instances of a used service. Rejects with a `CodedError`. */
 export async function listTargets(
@@ -22,7 +23,7 @@ export async function listTargets(
 ): Promise<readonly ServiceTarget[]> {
   const use = headersOfUse(instance, service, scope);
   const { stream } = await tunnel.open(use, limits.serviceStartMs + limits.tunnelOpenMs);
-  const targets = serviceTargetsSchema.safeParse(parseJson(await text(stream).catch(() => '')));
+  const targets = parseBounded(serviceTargetsSchema, parseJson(await text(stream).catch(() => '')));
   if (targets.success) return targets.data;
   throw new CodedError('unreachable', `the list of the instances of ${service} is incomplete`);
 }

@@ -13,6 +13,7 @@ import type {
   MigrationReport,
 } from '../../../core/model/messages/live-migration.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { incompatibility, machineFactsSchema } from '../core/machine-facts.ts';
 import { FACTS, PAUSE_MS, PURPOSE } from '../core/streams.ts';
@@ -105,7 +106,7 @@ export class MigrationReceiver {
 
   async #checkOffer(request: StreamRequest): Promise<void> {
     const json = decodeURIComponent(String(request.headers[FACTS]));
-    const source = machineFactsSchema.safeParse(parseJson(json)).data;
+    const source = parseBounded(machineFactsSchema, parseJson(json)).data;
     if (!source) throw unexpected('offer');
     const problem = incompatibility(source, await this.#components.machine.facts());
     if (problem !== null) throw new CodedError('node_unsuitable', problem);

@@ -12,6 +12,7 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { toPrintableLine } from '../../../core/model/messages/unprintable.ts';
 import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { type PolicyProcessComponents, startPolicyProcess } from './policy-process.ts';
 
@@ -127,7 +128,7 @@ async function readSource(path: string): Promise<Result<string, string>> {
 async function request(to: LimitedProcess, value: unknown): Promise<Result<ModuleReply, string>> {
   const line = await to.request(value);
   if (!line.ok) return line;
-  const reply = replySchema.safeParse(parseJson(line.value));
+  const reply = parseBounded(replySchema, parseJson(line.value));
   if (reply.success) return ok(reply.data);
   const problem = 'wrote to the file descriptor reserved for its results';
   to.end(problem);

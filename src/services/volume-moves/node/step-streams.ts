@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import { moveLimits } from '../core/limits.ts';
 import {
   type MoveOrder,
@@ -16,7 +17,7 @@ export function formatMoveOrder(order: MoveOrder): string {
 
 export function parseMoveOrder(header: unknown): MoveOrder {
   const json = Buffer.from(String(header), 'base64url').toString();
-  const order = moveOrderSchema.safeParse(parseJson(json));
+  const order = parseBounded(moveOrderSchema, parseJson(json));
   if (order.success) return order.data;
   throw new CodedError('invalid_request', 'this version of tendril does not know the step');
 }

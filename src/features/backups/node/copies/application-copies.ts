@@ -4,6 +4,7 @@
 import * as z from 'zod/mini';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import { extensible } from '../../../../core/model/compatibility.ts';
+import { parseBounded } from '../../../../core/model/validation.ts';
 import {
   folderOfSite,
   inPhases,
@@ -73,7 +74,7 @@ export class ApplicationCopies {
     const text = (await collect(chunks, copyLimits.copyRecordBytes)).toString();
     const { data } = envelopeSchema.safeParse(parseJson(text));
     if (!data || hashOf(JSON.stringify(data.record)) !== data.sha256) return 'damaged';
-    return extensible(copyRecordSchema).safeParse(data.record).data ?? 'damaged';
+    return parseBounded(extensible(copyRecordSchema), data.record).data ?? 'damaged';
   }
 
   /** Returns the intact records in the order of their arrival, and the ids of the others. */

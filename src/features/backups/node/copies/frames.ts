@@ -4,7 +4,7 @@ import type * as z from 'zod/mini';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import { extensible } from '../../../../core/model/compatibility.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
-import { validate } from '../../../../core/model/validation.ts';
+import { parseBounded, validate } from '../../../../core/model/validation.ts';
 import { isAnchor } from '../../core/copies/layout.ts';
 import {
   type CopyCall,
@@ -53,5 +53,5 @@ export function decodeFileList(bytes: Buffer, sha256: string): CopyFile[] | null
   const entries = parseJson(bytes.toString());
   // Checked first, because the schema would collect an issue for each of a million entries.
   if (!Array.isArray(entries) || entries.length > backupLimits.snapshotFiles) return null;
-  return fileListSchema.safeParse(entries).data ?? null;
+  return parseBounded(fileListSchema, entries).data ?? null;
 }
