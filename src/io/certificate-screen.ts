@@ -15,7 +15,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { limits } from '../core/base/limits/limits.ts';
 import { hasOwnProfile, hasSafeProfile } from '../formats/public-keys.ts';
-import { interceptTlsInput, type TlsInput } from './tls-input.ts';
+import { interceptTlsInput, type TlsInput } from './internals/tls-input.ts';
 
 /** Node does not export this option of OpenSSL 3.2. */
 const SSL_OP_NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34;

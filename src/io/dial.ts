@@ -7,9 +7,9 @@ import { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { withoutBrackets } from '../core/base/urls.ts';
 import { connectTls } from './connect-tls.ts';
+import { connectToFastest } from './internals/race-addresses.ts';
 import { findProxy, type HostAndPort, ProxyError } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
-import { connectToFastest } from './race-addresses.ts';
 
 export interface ClientTlsOptions extends ConnectionOptions {
   /**

@@ -78,6 +78,13 @@ test("a peer's certificate comes from peerCertificateOf, which does not leak", (
   expect(callsOf(files, /getPeerX509Certificate$/)).toEqual([]);
 });
 
+test("only src/io/internals uses Node's internals", () => {
+  const internals = /\._(handle|releaseControl|undestroy)\b|\bsetFlagsFromString\b|\.parser\?/;
+  const users = shippedFiles().filter(({ code }) => internals.test(code));
+  const outside = users.filter(({ path }) => /^src\/(?!io\/internals\/)/.test(path));
+  expect(outside.map(({ path }) => path)).toEqual([]);
+});
+
 test('files are replaced with replaceFile', () => {
   const renaming = files.filter((file) => importsAny(file, RENAMES));
   expect(renaming.map(({ path }) => basename(path)).sort()).toEqual(Object.keys(MOVERS));

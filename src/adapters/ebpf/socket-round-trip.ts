@@ -1,5 +1,6 @@
 /** The round trip of one TCP connection of this process, as the kernel has measured it (tcp(7)). */
 import koffi from 'koffi';
+import { descriptorOf } from '../../io/internals/descriptor.ts';
 
 const getsockopt = koffi.load(null).func('int getsockopt(int, int, int, void *, void *)');
 
@@ -10,8 +11,7 @@ const ROUND_TRIP_AT = 68;
 
 /** `socket`: a `Socket` of `node:net`. Returns null if the socket is closed. */
 export function readRoundTripMs(socket: object): number | null {
-  // Node.js has no public API for the file descriptor.
-  const file = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
+  const file = descriptorOf(socket);
   const info = Buffer.alloc(ROUND_TRIP_AT + 4);
   if (getsockopt(file, IPPROTO_TCP, TCP_INFO, info, Uint32Array.of(info.length)) !== 0) return null;
   return info.readUInt32LE(ROUND_TRIP_AT) / 1_000;

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { type Duplex, finished } from 'node:stream';
-import { noteForwarded } from './buffer-collector.ts';
+import { noteForwarded } from '../../io/internals/v8-flags.ts';
 import { TunnelStream } from './tunnel-stream.ts';
 
 /**

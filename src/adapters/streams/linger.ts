@@ -1,6 +1,7 @@
 /** Sets `SO_LINGER`, which Node does not offer, through koffi. */
 import type { Socket } from 'node:net';
 import koffi from 'koffi';
+import { descriptorOf } from '../../io/internals/descriptor.ts';
 
 const setsockopt = koffi.load(null).func('int setsockopt(int, int, int, const void *, uint32_t)');
 const [SOL_SOCKET, SO_LINGER] = [1, 13];
@@ -23,6 +24,6 @@ export function closeNormally(socket: Socket): void {
 }
 
 function setLinger(socket: Socket, resets: boolean): void {
-  const file = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
+  const file = descriptorOf(socket);
   if (file >= 0) setsockopt(file, SOL_SOCKET, SO_LINGER, Int32Array.of(Number(resets), 0), 8);
 }

@@ -14,7 +14,7 @@ import {
   SLOW_CERTIFICATE,
 } from '../../../test/rig/forged-certificates.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { acceptTls } from './accept-tls.ts';
+import { acceptTls } from '../../io/internals/accept-tls.ts';
 import { keyFingerprint } from './fingerprint.ts';
 import { presentedKeyOf } from './key-ring.ts';
 import { secureAsServer } from './peer-tls.ts';

@@ -9,8 +9,8 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership.ts';
 import { startTls } from '../../io/dial.ts';
+import { acceptTls, createServerContext } from '../../io/internals/accept-tls.ts';
 import { peerCertificateOf } from '../../io/peer-certificate.ts';
-import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ChildIdentity } from './dial.ts';
 import { presentedKeyOf } from './key-ring.ts';
 

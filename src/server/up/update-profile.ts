@@ -7,6 +7,7 @@ import { isName, trimHyphens } from '../../core/base/ids.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { PlacementPolicyName, Position } from '../../core/model/spec/service.ts';
 import type { LeadershipMode, ReplicaRole } from '../../core/model/views/replicas.ts';
+import { allowLargeHeap, allowOptimiser } from '../../io/internals/v8-flags.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import { type DnsSettings, settleDns } from '../../services/self-organising/node/dns-settings.ts';
@@ -16,7 +17,6 @@ import { readReplicaKey, replicaIdOf } from '../replica/replica-identity.ts';
 import { joinAsReplica, joinParent } from './join.ts';
 import { type LogSettings, settleLog } from './log-settings.ts';
 import { type OidcFlags, settleOidc } from './oidc-settings.ts';
-import { allowLargeHeap, allowOptimiser } from './optimiser.ts';
 import { type IsolationMode, optional, type Profile, writeProfile } from './profile.ts';
 
 export const DEFAULT_LISTEN = '0.0.0.0:7443';

@@ -24,7 +24,7 @@ import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import { sendBytes, sendError } from '../../../io/http-responses.ts';
-import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
+import { serveWithPipelineLimit } from '../../../io/internals/pipeline-limit.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { openText } from '../../../adapters/tls/child-sealer.ts';
 import { TmpfsSecretFiles } from '../../../adapters/tmpfs/secret-files.ts';
 import type { WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
-import { allowOptimiser } from '../../../server/up/optimiser.ts';
+import { allowOptimiser } from '../../../io/internals/v8-flags.ts';
 import { taskHomeOf } from '../../../server/worker/container-runtimes.ts';
 import type { CreateRuntimes, NodeFeature } from '../../../server/worker/node-feature.ts';
 import { artifactsOnNode } from '../../artifacts/node/agent.ts';

@@ -15,9 +15,9 @@ import { isSwitchingOver } from '../../../core/model/messages/live-migration.ts'
 import { mayUse } from '../../../core/model/spec/sharing.ts';
 import type { DocumentComponents } from '../../../drivers/agent/damaged-documents.ts';
 import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
+import { allowOptimiser } from '../../../io/internals/v8-flags.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Uplink } from '../../../ports/uplink.ts';
-import { allowOptimiser } from '../../../server/up/optimiser.ts';
 import { isRefusedAsCopy } from '../../enrolment/node/own-machine.ts';
 import { levelOfClient, taskOfClient } from '../core/client-ids.ts';
 import { findPort } from '../core/local-targets.ts';

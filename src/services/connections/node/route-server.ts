@@ -25,7 +25,7 @@ import { HTTPS_PORT } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
 import { HOST_CERTIFICATE_RULES, parseHostCertificate } from '../../../formats/host-keys.ts';
-import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
+import { serveWithPipelineLimit } from '../../../io/internals/pipeline-limit.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOfAuthority, matchRoute } from '../core/match-route.ts';

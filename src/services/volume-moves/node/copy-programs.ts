@@ -5,8 +5,8 @@ import {
   startInSandbox,
   ToolFailure,
 } from '../../../adapters/native/linux/data-sandbox.ts';
-import { noteForwarded } from '../../../adapters/streams/buffer-collector.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { noteForwarded } from '../../../io/internals/v8-flags.ts';
 import type { CopyOrder, CopyStep } from '../core/schema.ts';
 
 /** rsync's exit codes for a broken or silent stream, and a shell's for SIGPIPE. */

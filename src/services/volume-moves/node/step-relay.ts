@@ -1,10 +1,10 @@
 /** Sends the steps of a move down the tree, for this orchestrator and for its parent. */
 import { type Duplex, Readable } from 'node:stream';
-import { noteForwarded } from '../../../adapters/streams/buffer-collector.ts';
 import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { ownerInCluster } from '../../../core/model/spec/volume.ts';
+import { noteForwarded } from '../../../io/internals/v8-flags.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import { MOVE_HEADER } from '../core/names.ts';
 import type { MoveOrder, StepResponse } from '../core/schema.ts';

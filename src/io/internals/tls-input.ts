@@ -5,9 +5,9 @@
 import { readSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { FairQueue } from '../core/base/collections/fair-queue.ts';
-import { machineOf } from '../core/base/fair-limit.ts';
-import { systemCode } from './system-code.ts';
+import { FairQueue } from '../../core/base/collections/fair-queue.ts';
+import { machineOf } from '../../core/base/fair-limit.ts';
+import { systemCode } from '../system-code.ts';
 
 export interface TlsInput {
   /** Hands bytes to OpenSSL, which processes them before this returns. */

@@ -1,6 +1,6 @@
 import type { RequestListener, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { limits } from '../core/base/limits/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 
 interface PipelineOptions {
   /** How many requests of one connection may await a response. */

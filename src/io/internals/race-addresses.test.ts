@@ -6,9 +6,9 @@ import { type AddressInfo, connect, createServer, isIP, type LookupFunction } fr
 import { text } from 'node:stream/consumers';
 import { createServer as createTlsServer } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Certificates } from '../../test/rig/certificates.ts';
-import { limits } from '../core/base/limits/limits.ts';
-import { dial } from './dial.ts';
+import { Certificates } from '../../../test/rig/certificates.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { dial } from '../dial.ts';
 
 const WAIT = { timeout: 20_000 };
 

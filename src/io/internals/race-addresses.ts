@@ -8,8 +8,8 @@
  */
 import { type LookupAddress, lookup } from 'node:dns';
 import { connect, type LookupFunction, Socket, type TcpNetConnectOpts } from 'node:net';
-import { limits } from '../core/base/limits/limits.ts';
-import { systemCode } from './system-code.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { systemCode } from '../system-code.ts';
 
 const ATTEMPT_DELAY_MS = 250;
 /** These errors mean that this machine lacks an address family, and say nothing of the server. */

@@ -6,7 +6,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { SCREEN_OPTIONS, screenHandshake } from '../../io/certificate-screen.ts';
+import { SCREEN_OPTIONS, screenHandshake } from '../certificate-screen.ts';
 
 /** The internals of Node that its own server uses. They are those of Node 26. */
 interface InternalSocket extends TLSSocket {
