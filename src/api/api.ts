@@ -19,9 +19,9 @@ import fastify, {
   type LightMyRequestResponse,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
+import { FairQueue } from '../async/fair-queue.ts';
 import { ACCEPT_HEADER } from '../changes/core/change.ts';
 import { ANONYMOUS, type Principal } from '../core/access/principal.ts';
-import { FairQueue } from '../core/base/collections/fair-queue.ts';
 import { limits as defaultLimits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
@@ -109,7 +109,7 @@ export async function createApi(
     ...others,
     limits,
     streams: new OpenStreams({ clock: components.clock, identify: senders.identify }, limits),
-    listTurns: new FairQueue(setImmediate),
+    listTurns: new FairQueue({ schedule: setImmediate }),
   };
   const served = new Set<Duplex>();
   let handler: RequestListener = () => {};
@@ -229,7 +229,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
 }
 
 function addBodyParser(app: Api): void {
-  const unverifiedBodies = new FairQueue(setImmediate);
+  const unverifiedBodies = new FairQueue({ schedule: setImmediate });
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('application/json', { parseAs: 'string' }, (request, body, done) => {
     const parse = () => {
@@ -239,7 +239,7 @@ function addBodyParser(app: Api): void {
         done(error as Error);
       }
     };
-    if (isBeforeToken(request.routeOptions.config)) unverifiedBodies.add(request.ip, parse);
+    if (isBeforeToken(request.routeOptions.config)) void unverifiedBodies.run(parse, request.ip);
     else parse();
   });
 }

@@ -4,7 +4,7 @@
  * treat both alike.
  */
 import type { FastifyRequest } from 'fastify';
-import { FairQueue } from '../core/base/collections/fair-queue.ts';
+import { FairQueue } from '../async/fair-queue.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { convertForeign } from '../core/kinds/convert-foreign.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -16,7 +16,7 @@ import { parseJson } from './request-body.ts';
 
 /** Replaces the body parsers of `scope`. */
 export function acceptFiles(scope: Api): void {
-  const turns = new FairQueue(setImmediate);
+  const turns = new FairQueue({ schedule: setImmediate });
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser(
     'application/json',
@@ -46,9 +46,8 @@ export function acceptFiles(scope: Api): void {
         );
       const { parseYamlDocuments } = await import('../formats/yaml-documents.ts');
       // Parse one file per turn of the event loop, however many arrive together.
-      await new Promise<void>((resolve) => turns.add(principal.name, resolve));
       // No aliases, because they would let a file expand beyond the limit.
-      const documents = parseYamlDocuments('body', text, 0);
+      const documents = await turns.run(() => parseYamlDocuments('body', text, 0), principal.name);
       if (!documents.ok) throw new CodedError('invalid_manifest', '', documents.error);
       if (documents.value.length === 0) throw invalid('', 'the body is empty');
       return { resources: documents.value.flatMap(manifestsOf) };

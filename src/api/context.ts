@@ -10,9 +10,9 @@ import type {
   RawServerDefault,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
+import type { FairQueue } from '../async/fair-queue.ts';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
-import type { FairQueue } from '../core/base/collections/fair-queue.ts';
 import type { limits } from '../core/base/limits/limits.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
 import type {

@@ -93,7 +93,10 @@ export class EventStream {
     if (this.#start === null) this.#writeUntil(Number.POSITIVE_INFINITY);
     else if (!this.#isAwaitingTurn && !this.#reply.raw.writableNeedDrain) {
       this.#isAwaitingTurn = true;
-      this.#components.listTurns.add(this.#reply.request.principal.name, () => this.#takeTurn());
+      void this.#components.listTurns.run(
+        () => this.#takeTurn(),
+        this.#reply.request.principal.name,
+      );
     }
   }
 

@@ -4,15 +4,15 @@
  * are then validated one per turn of the event loop.
  */
 import { Readable } from 'node:stream';
+import { FairQueue } from '../async/fair-queue.ts';
 import { ANONYMOUS } from '../core/access/principal.ts';
-import { FairQueue } from '../core/base/collections/fair-queue.ts';
 import type { Api, ApiComponents } from './context.ts';
 
 /** Smaller bodies take less time than the shortest election timeout allows for. */
 const LARGE_BYTES = 4_096;
 
 export function addLargeBodyTurns(api: Api, expectWork: ApiComponents['expectWork']): void {
-  const turns = new FairQueue(setImmediate);
+  const turns = new FairQueue({ schedule: setImmediate });
   let waitingBytes = 0;
   api.addHook('preValidation', (request, _reply, done) => {
     const bytes = Number(request.headers['content-length'] ?? 0);
@@ -22,9 +22,9 @@ export function addLargeBodyTurns(api: Api, expectWork: ApiComponents['expectWor
     if (bytes < LARGE_BYTES || isCheap || request.principal === ANONYMOUS) return done();
     waitingBytes += bytes;
     expectWork?.(waitingBytes);
-    turns.add(request.principal.name, () => {
+    void turns.run(() => {
       waitingBytes -= bytes;
       done();
-    });
+    }, request.principal.name);
   });
 }

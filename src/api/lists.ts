@@ -94,14 +94,14 @@ export async function sendList(
   };
   const stream = new Readable({
     read: () =>
-      listTurns.add(reply.request.principal.name, () => {
+      void listTurns.run(() => {
         try {
           if (!stream.destroyed) writePart();
         } catch (error) {
           defect(error, `GET ${reply.request.routeOptions.url}`);
           reply.raw.destroy();
         }
-      }),
+      }, reply.request.principal.name),
   });
   await reply.type('application/json; charset=utf-8').send(stream);
 }

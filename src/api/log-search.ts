@@ -1,4 +1,6 @@
 /** Decides which children a search in logs has to ask, asks them concurrently, and merges. */
+
+import { mapInLanes } from '../async/map-in-lanes.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { parentKey, splitServiceKey } from '../core/base/parent-key.ts';
 import { describeAbsence, isConnected } from '../core/model/child-state.ts';
@@ -60,16 +62,14 @@ export async function searchChildren(
     }
   };
 
-  const waiting = search.tail === 0 ? [] : findSearched(backend, keys, search);
-  const askInTurn = async () => {
-    for (let child = waiting.shift(); child && !options.signal.aborted; child = waiting.shift()) {
-      const { kind, name } = child;
-      const result = await ask(child);
-      if (typeof result === 'string') merger.add({ unanswered: [{ name, reason: result }] });
-      else merger.add(fromChild(result, name, kind));
-    }
-  };
-  await Promise.all(Array.from({ length: limits.logSearchChildren }, askInTurn));
+  const searched = search.tail === 0 ? [] : findSearched(backend, keys, search);
+  await mapInLanes(searched, limits.logSearchChildren, async (child) => {
+    if (options.signal.aborted) return;
+    const result = await ask(child);
+    if (typeof result === 'string')
+      merger.add({ unanswered: [{ name: child.name, reason: result }] });
+    else merger.add(fromChild(result, child.name, child.kind));
+  });
   return merger.result;
 }
 

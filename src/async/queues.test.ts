@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '../sim/memory/clock.ts';
 import { InputQueue } from './input-queue.ts';
 import { KeyedQueue } from './keyed-queue.ts';
-import { LimitedQueue } from './limited-queue.ts';
 import { PendingReplies } from './pending-replies.ts';
 import { SerialQueue } from './serial-queue.ts';
 import { sleep } from './sleep.ts';
@@ -63,16 +62,4 @@ test('each reply reaches the request with its number', async () => {
   expect(await second).toBe('two');
   replies.resolveAll('closed');
   expect(await Promise.all([first, third])).toEqual(['closed', 'closed']);
-});
-
-test('a limited queue starts the next task when one has ended, also by an error', async () => {
-  const queue = new LimitedQueue(2);
-  const fail: ((error: Error) => void)[] = [];
-  const runs = [1, 2, 3, 4].map(() =>
-    queue.run(() => new Promise((_, reject) => fail.push(reject))).catch(() => 'failed'),
-  );
-  expect(fail).toHaveLength(2);
-  fail[1]?.(new Error('failed'));
-  await runs[1];
-  expect(fail).toHaveLength(3);
 });

@@ -94,7 +94,7 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   api: {
-    modules: [...MODEL, 'core/orchestrator', 'ports', 'formats', 'io'],
+    modules: [...MODEL, 'core/orchestrator', 'ports', 'async', 'formats', 'io'],
     packages: ['zod/mini', 'fastify', '@fastify/swagger', 'fastify-type-provider-zod'],
     node: true,
   },

@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createReadStream, mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { LimitedQueue } from '../../async/limited-queue.ts';
+import { FairQueue } from '../../async/fair-queue.ts';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
@@ -80,7 +80,7 @@ export class OciContainers {
   readonly #health = new Map<string, HealthWatch>();
   readonly #turns = new SerialQueue();
   /** More OCI runtimes at once would only take memory. */
-  readonly #starts = new LimitedQueue(4 * availableParallelism());
+  readonly #starts = new FairQueue({ limit: 4 * availableParallelism() });
 
   constructor(components: OciContainersComponents, init: OciRuntimeInit) {
     const { clock, instances } = components;

@@ -28,9 +28,9 @@ import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
+import { FairQueue } from '../../async/fair-queue.ts';
 import { shareConnections } from '../../async/share-connections.ts';
 import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
-import { FairQueue } from '../../core/base/collections/fair-queue.ts';
 import { FairLimit, machineOf } from '../../core/base/fair-limit.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
@@ -182,7 +182,7 @@ export class SecureServer {
   /** The latest connection from each address and port, which is the one that this limit counts. */
   readonly #latest = new Map<string, Socket>();
   readonly #admit = shareConnections(limits.connections);
-  readonly #newConnections = new FairQueue(setImmediate);
+  readonly #newConnections = new FairQueue({ schedule: setImmediate });
   #sort: ConnectionSorter = (_socket, beginTls) => beginTls();
 
   constructor(options: SecureServerOptions) {
@@ -213,11 +213,11 @@ export class SecureServer {
     this.server.removeAllListeners('connection');
     this.server.on('connection', (socket: Socket) => {
       if (!this.#accepts(socket)) return;
-      this.#sort(socket, () =>
-        this.#newConnections.add(machineOf(socket.remoteAddress ?? 'unknown'), () => {
-          if (!socket.destroyed) this.#beginHandshake(socket, patience.handshakeTimeoutMs);
-        }),
-      );
+      const begin = () =>
+        socket.destroyed || this.#beginHandshake(socket, patience.handshakeTimeoutMs);
+      this.#sort(socket, () => {
+        void this.#newConnections.run(begin, machineOf(socket.remoteAddress ?? 'unknown'));
+      });
     });
     this.server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
       refuseRequest(error, socket),

@@ -9,6 +9,7 @@
  *    use the last quarter of these limits (ADR 0021).
  */
 import { HistoryTable, keyOfSubject, storedSizeOfHistory } from '../../releases/core/history.ts';
+import { Ledger } from '../base/collections/ledger.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { splitServiceKey } from '../base/parent-key.ts';
@@ -20,7 +21,7 @@ import { writeSpec } from '../model/spec/stored-spec.ts';
 import type { ResourceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
-const SHARE_FOR_GROWTH = 0.75;
+const RESERVE_FOR_REPAIRS = 0.25;
 /** A longer image tag, password or list of variables does not count as growth. */
 const TOLERATED_GROWTH_BYTES = 4096;
 
@@ -32,7 +33,7 @@ export class StorageBudget {
   readonly #state: OrchestratorState;
   readonly #namespace: string;
   readonly #isRollback: boolean;
-  #used: { own: number; total: number } | undefined;
+  #ledger: Ledger | undefined;
 
   /** `name` is the full name of the resource that the request changes. */
   constructor(state: OrchestratorState, name: string, { isRollback = false } = {}) {
@@ -47,33 +48,30 @@ export class StorageBudget {
    * because earlier versions stay in the history.
    */
   reserve(bytes: number, replacedBytes?: number): RequestRefusal | null {
-    this.#used ??= this.#measure();
-    this.#used.own += bytes;
-    this.#used.total += bytes;
+    this.#ledger ??= measure(this.#state);
+    this.#ledger.add(this.#namespace, bytes);
     const grows = replacedBytes === undefined || bytes > replacedBytes + TOLERATED_GROWTH_BYTES;
-    const share = grows && !this.#isRollback ? SHARE_FOR_GROWTH : 1;
-    if (this.#used.own > share * limits.namespaceStoredBytes)
-      return refuse(`the namespace ${this.#namespace}`, share * limits.namespaceStoredBytes);
-    return this.#used.total > share * limits.storedBytes
-      ? refuse('all namespaces together', share * limits.storedBytes)
-      : null;
+    const excess = this.#ledger.findExcess(this.#namespace, 0, {
+      share: limits.namespaceStoredBytes,
+      total: limits.storedBytes,
+      reserve: grows && !this.#isRollback ? RESERVE_FOR_REPAIRS : 0,
+    });
+    if (!excess) return null;
+    const what = `${excess.who} would store more than ${excess.limit / 2 ** 20} MiB of specs, in which each version of a service has a copy of its configs; delete unused services, or put large files into an artifact`;
+    return { code: 'limit_reached', what, details: [] };
   }
+}
 
-  #measure(): { own: number; total: number } {
-    const used = { own: 0, total: 0 };
-    const count = (name: string, bytes: number) => {
-      used.total += bytes;
-      if (namespaceOf(name) === this.#namespace) used.own += bytes;
-    };
-    for (const service of this.#state.services.values())
-      count(service.service, storedSizeOfService(service));
-    for (const kind of namespacedKinds(this.#state))
-      for (const record of this.#state.resourcesOf(kind))
-        count(record.name, storedSizeOfResource(record));
-    for (const [subject, history] of this.#state.part(HistoryTable).bySubject)
-      count(splitServiceKey(keyOfSubject(subject)).name, storedSizeOfHistory(history));
-    return used;
-  }
+function measure(state: OrchestratorState): Ledger {
+  const ledger = new Ledger();
+  const count = (name: string, bytes: number) => ledger.add(namespaceOf(name), bytes);
+  for (const service of state.services.values())
+    count(service.service, storedSizeOfService(service));
+  for (const kind of namespacedKinds(state))
+    for (const record of state.resourcesOf(kind)) count(record.name, storedSizeOfResource(record));
+  for (const [subject, history] of state.part(HistoryTable).bySubject)
+    count(splitServiceKey(keyOfSubject(subject)).name, storedSizeOfHistory(history));
+  return ledger;
 }
 
 /**
@@ -85,11 +83,6 @@ export function refuseIfOverBudget(
   { name }: { readonly name: string },
 ): RequestRefusal | null {
   return new StorageBudget(state, name).reserve(0, 0);
-}
-
-function refuse(owner: string, limitBytes: number): RequestRefusal {
-  const what = `${owner} would store more than ${limitBytes / 2 ** 20} MiB of specs, in which each version of a service has a copy of its configs; delete unused services, or put large files into an artifact`;
-  return { code: 'limit_reached', what, details: [] };
 }
 
 /** The bytes that a spec takes in a snapshot. */

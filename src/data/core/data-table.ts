@@ -3,7 +3,7 @@
  * a host folder or an image's `VOLUME`s at one child, and outlives its service, its node and its
  * name.
  */
-import { takeInTurns } from '../../core/base/collections/in-turns.ts';
+import { takeInTurns } from '../../core/base/collections/ledger.ts';
 import { splitLevel } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ServiceStop } from '../../core/model/messages/messages.ts';

@@ -5,6 +5,8 @@
  *  - volumes/bounded-records: Neither a request nor a new instance takes a namespace beyond
  *    `limits.namespaceVolumes`. The round that reaches the limit may exceed it.
  */
+
+import { Ledger } from '../../core/base/collections/ledger.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { ServiceRequest } from '../../core/model/requests.ts';
@@ -33,9 +35,7 @@ export function explainTooManyVolumes(
     const instances = Math.max(replicasOf(spec), state.countOf(name));
     return sum + instances * spec.volumes.length - countOfService(state, state.services.get(name));
   }, 0);
-  return added > 0 && countInNamespace(state, namespace) + added > limits.namespaceVolumes
-    ? describeLimit(namespace)
-    : null;
+  return added > 0 ? explainExcess(state, namespace, added) : null;
 }
 
 /** Says why the service may not get another instance. Null if it may. */
@@ -43,12 +43,11 @@ export function explainNoRoomForVolumes(
   state: OrchestratorState,
   service: ServiceRecord,
 ): string | null {
-  const namespace = namespaceOf(service.service);
-  const isFull =
-    state.countInNamespaceOf(service.key) * limits.volumes >= limits.namespaceVolumes &&
-    countOfSpec(service) > 0 &&
-    countInNamespace(state, namespace) >= limits.namespaceVolumes;
-  return isFull ? describeLimit(namespace) : null;
+  const mayBeFull =
+    state.countInNamespaceOf(service.key) * limits.volumes >= limits.namespaceVolumes;
+  return mayBeFull && countOfSpec(service) > 0
+    ? explainExcess(state, namespaceOf(service.service), 1)
+    : null;
 }
 
 /** An update that keeps its volumes must succeed even if another team has filled the table. */
@@ -69,11 +68,15 @@ function hasTooManyNames(state: OrchestratorState, { name, spec }: ServiceReques
   });
 }
 
-function countInNamespace(state: OrchestratorState, namespace: string): number {
-  let count = 0;
+function explainExcess(state: OrchestratorState, namespace: string, added: number): string | null {
+  const ledger = new Ledger();
   for (const service of state.services.values())
-    if (namespaceOf(service.service) === namespace) count += countOfService(state, service);
-  return count;
+    ledger.add(namespaceOf(service.service), countOfService(state, service));
+  const excess = ledger.findExcess(namespace, added, { share: limits.namespaceVolumes });
+  return (
+    excess &&
+    `the instances in ${excess.who} can have at most ${excess.limit} volumes; delete unused services`
+  );
 }
 
 function countOfService(state: OrchestratorState, service: ServiceRecord | undefined): number {
@@ -82,8 +85,4 @@ function countOfService(state: OrchestratorState, service: ServiceRecord | undef
 
 function countOfSpec({ generation, specs }: ServiceRecord): number {
   return specs.get(generation)?.volumes.length ?? 0;
-}
-
-function describeLimit(namespace: string): string {
-  return `the instances in the namespace ${namespace} can have at most ${limits.namespaceVolumes} volumes; delete unused services`;
 }

@@ -5,7 +5,7 @@
 import { readSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { FairQueue } from '../../core/base/collections/fair-queue.ts';
+import { FairQueue } from '../../async/fair-queue.ts';
 import { machineOf } from '../../core/base/fair-limit.ts';
 import { systemCode } from '../system-code.ts';
 
@@ -41,7 +41,7 @@ const READ_BUFFER = Buffer.allocUnsafe(16 * 1024);
 const USUAL_HANDSHAKE_BYTES = 4 * 1024;
 
 /** Long chains are slow to parse, so the addresses that send them take turns. */
-const largeHandshakes = new FairQueue(setImmediate);
+const largeHandshakes = new FairQueue({ schedule: setImmediate });
 
 /**
  * `stream` is what `socket` wraps, if anything. Two cases cannot be intercepted: a socket on
@@ -120,7 +120,7 @@ function pollSocket(
       // Node then reports the end of the connection in its usual way.
       if (bytes.length === 0) release();
       else if (totalBytes <= USUAL_HANDSHAKE_BYTES) deliver(bytes);
-      else largeHandshakes.add(machineOf(socket.remoteAddress ?? ''), () => deliver(bytes));
+      else void largeHandshakes.run(() => deliver(bytes), machineOf(socket.remoteAddress ?? ''));
     } catch (error) {
       if (systemCode(error) !== 'EAGAIN') socket.destroy(error as Error);
       else timer = setTimeout(poll, 1 + (performance.now() - startedMs) / 16);

@@ -1,5 +1,5 @@
 /** Filters the output that this node has of current and removed instances. */
-import { LimitedQueue } from '../../async/limited-queue.ts';
+import { FairQueue } from '../../async/fair-queue.ts';
 import { abortAfter } from '../../async/sleep.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
@@ -25,7 +25,7 @@ export class NodeSearch {
   readonly #components: NodeLogsComponents;
   readonly #logs: Pick<NodeLogs, 'read'>;
   readonly #filter: LineFilter;
-  readonly #searches = new LimitedQueue(limits.logSearchesOnNode);
+  readonly #searches = new FairQueue({ limit: limits.logSearchesOnNode });
 
   constructor(components: NodeLogsComponents, logs: Pick<NodeLogs, 'read'>) {
     this.#components = components;

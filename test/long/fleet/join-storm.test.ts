@@ -1,7 +1,7 @@
 /** A thousand nodes join at once, over real TLS and from one address, as from behind one NAT. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MqttUplink } from '../../../src/adapters/mqtt/uplink.ts';
-import { LimitedQueue } from '../../../src/async/limited-queue.ts';
+import { FairQueue } from '../../../src/async/fair-queue.ts';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
 import { connectIdleNode, joinIdleNode } from '../../rig/idle-nodes.ts';
 
@@ -41,7 +41,7 @@ test(
     await expect(joinIdleNode('one-more', token, url)).rejects.toMatchObject({
       code: 'token_used_up',
     });
-    const queue = new LimitedQueue(PARALLEL_UPLINKS);
+    const queue = new FairQueue({ limit: PARALLEL_UPLINKS });
     await Promise.all(
       joined.map(({ name, identity }) =>
         queue.run(async () => uplinks.push(await connectIdleNode(name, url, identity))),

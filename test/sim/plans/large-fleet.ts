@@ -1,7 +1,7 @@
 /** Measures a plan over many sites. They share this process, but not a processor in real life. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
-import { LimitedQueue } from '../../../src/async/limited-queue.ts';
+import { FairQueue } from '../../../src/async/fair-queue.ts';
 import { assert, must } from '../../../src/core/base/assert.ts';
 import { summaryOfNode } from '../../../src/core/capacity/summaries.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
@@ -90,7 +90,7 @@ export async function measurePlan(count: number, hasWaves: boolean): Promise<Pla
   let [calls, sitesCpuMs, longestSliceMs, isDone] = [0, 0, 0, false];
   // Slices and timeouts follow the CPU time, so that a busy machine does not change the plan.
   fleet.timers = { ...systemClock, elapsedMs: () => cpuMs() - sitesCpuMs };
-  const processor = new LimitedQueue(1);
+  const processor = new FairQueue({ limit: 1 });
   fleet.wire = (_site, body, serve) =>
     processor.run(async () => {
       await nextTurn();

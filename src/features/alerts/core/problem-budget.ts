@@ -7,7 +7,7 @@
  *  - alerts/bounded-per-child: What one child reports leaves capacity for the alerts of the others,
  *    and the sources of all problems stay within `alertLimits.problemSourceBytes`.
  */
-import { takeInTurns } from '../../../core/base/collections/in-turns.ts';
+import { Ledger, takeInTurns } from '../../../core/base/collections/ledger.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { alertLimits } from './limits.ts';
 import { BELOW, OWN_SOURCE, type Problem, type ProblemSubject } from './problems.ts';
@@ -15,20 +15,15 @@ import { BELOW, OWN_SOURCE, type Problem, type ProblemSubject } from './problems
 /** The quotes and the comma around a path in JSON. Paths are ASCII. */
 const SOURCE_OVERHEAD_BYTES = 3;
 
-interface ChildUse {
-  problems: number;
-  bytes: number;
-}
-
 /** Lasts for one check. What a step frees becomes available once that step is in the log. */
 export class ProblemBudget {
-  readonly #byChild = new Map<string, ChildUse>();
+  readonly #problems = new Ledger();
+  readonly #bytes = new Ledger();
   /** The problems that each site below a region has added to the region's share. */
-  readonly #bySite = new Map<string, number>();
+  readonly #bySite = new Ledger();
   #freeProblems: number;
   /** For the problems that only children report. */
   #freeReported = alertLimits.problems / 2;
-  #freeBytes: number = alertLimits.problemSourceBytes;
 
   constructor(problems: ReadonlyMap<string, Problem>) {
     this.#freeProblems = alertLimits.problems - problems.size;
@@ -68,30 +63,22 @@ export class ProblemBudget {
   /** `named` has the children that already have a source in the problem. */
   #hasCapacity({ level }: ProblemSubject, source: string, named: ReadonlySet<string>): boolean {
     const child = childOf(source);
-    const { bytes, problems } = this.#useOf(child);
-    const freeBytes = this.#freeBytes - source.length - SOURCE_OVERHEAD_BYTES;
-    if (named.has(child)) return bytes < freeBytes;
+    const usedBytes = this.#bytes.total + source.length + SOURCE_OVERHEAD_BYTES;
+    const freeBytes = alertLimits.problemSourceBytes - usedBytes;
+    if (named.has(child)) return this.#bytes.useOf(child) < freeBytes;
     // A region that has used up its share still raises alerts, which then name only one site. The
     // larger share keeps its node alerts from silencing the alerts for its assigned services.
-    const left = this.#freeReported * (level === BELOW ? 1 : 2) - problems;
-    return freeBytes >= 0 && (this.#bySite.get(siteBelowOf(source)) ?? 0) < left;
+    const left = this.#freeReported * (level === BELOW ? 1 : 2) - this.#problems.useOf(child);
+    return freeBytes >= 0 && this.#bySite.useOf(siteBelowOf(source)) < left;
   }
 
   #charge(source: string, named: Set<string>): void {
     const child = childOf(source);
-    const use = this.#useOf(child);
     const site = siteBelowOf(source);
-    if (!named.has(child)) use.problems += 1;
-    if (!named.has(child) && site) this.#bySite.set(site, (this.#bySite.get(site) ?? 0) + 1);
+    if (!named.has(child)) this.#problems.add(child, 1);
+    if (!named.has(child) && site) this.#bySite.add(site, 1);
     named.add(child);
-    use.bytes += source.length + SOURCE_OVERHEAD_BYTES;
-    this.#freeBytes -= source.length + SOURCE_OVERHEAD_BYTES;
-  }
-
-  #useOf(child: string): ChildUse {
-    const use = this.#byChild.get(child) ?? { problems: 0, bytes: 0 };
-    this.#byChild.set(child, use);
-    return use;
+    this.#bytes.add(child, source.length + SOURCE_OVERHEAD_BYTES);
   }
 }
 

@@ -7,6 +7,7 @@ import * as z from 'zod/mini';
 import { type ChildContext, listOf } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { integerText } from '../../../api/schemas.ts';
+import { mapInLanes } from '../../../async/map-in-lanes.ts';
 import { isConnected } from '../../../core/model/child-state.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ChildView, InstanceView } from '../../../core/model/views/views.ts';
@@ -35,14 +36,13 @@ export function topRoute(api: Api, context: RouteContext): void {
       const { signal } = callSignal(reply, context.clock);
       // Skip nodes that are working in a formed cluster, because that cluster's response includes
       // them.
-      const waiting = backend.children().filter(({ state }) => state !== 'used');
+      const asked = backend.children().filter(({ state }) => state !== 'used');
       const instances = new Map(backend.instances().map((instance) => [instance.id, instance]));
       const parts: TopView[] = [];
-      const askInTurn = async (): Promise<void> => {
-        for (let child = waiting.pop(); child && !signal.aborted; child = waiting.pop())
+      await mapInLanes(asked.reverse(), debugLimits.topNodesAtOnce, async (child) => {
+        if (!signal.aborted)
           parts.push(await topOf({ ...context, backend }, child, instances, { withinMs, signal }));
-      };
-      await Promise.all(Array.from({ length: debugLimits.topNodesAtOnce }, askInTurn));
+      });
       return {
         nodes: parts.flatMap(({ nodes }) => nodes),
         instances: parts.flatMap(({ instances }) => instances),

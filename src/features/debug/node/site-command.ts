@@ -1,5 +1,6 @@
 /** Runs the command of `exec --all-sites` at each site, and turns its frames into events. */
 import type { Duplex } from 'node:stream';
+import { mapInLanes } from '../../../async/map-in-lanes.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -30,12 +31,9 @@ export async function runAtSites(
   init: SiteCommandInit,
 ): Promise<void> {
   await components.send({ type: 'sites', sites: sites.map(({ name }) => name) });
-  const waiting = [...sites];
-  const runInTurn = async () => {
-    for (let site = waiting.shift(); site && !init.signal.aborted; site = waiting.shift())
-      await components.send(await runAtSite(components, site, init));
-  };
-  await Promise.all(Array.from({ length: init.parallel }, runInTurn));
+  await mapInLanes(sites, init.parallel, async (site) => {
+    if (!init.signal.aborted) await components.send(await runAtSite(components, site, init));
+  });
 }
 
 async function runAtSite(

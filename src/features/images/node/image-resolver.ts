@@ -1,6 +1,6 @@
 /** Decides which digest an image name stands for in a namespace. It changes no state. */
 
-import { LimitedQueue } from '../../../async/limited-queue.ts';
+import { FairQueue } from '../../../async/fair-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -63,7 +63,7 @@ export interface ImageResolution {
 export class ImageResolver {
   readonly #components: ImageResolverComponents;
   /** By namespace, so that one team's slow registry does not delay the others. */
-  readonly #lookups = new Map<string, LimitedQueue>();
+  readonly #lookups = new FairQueue({ share: imageLimits.registryLookups });
 
   constructor(components: ImageResolverComponents) {
     this.#components = components;
@@ -184,17 +184,13 @@ export class ImageResolver {
   /** One request can name thousands of images, and a registry can send megabytes for each. */
   #lookUp<Value>(query: ImageQuery, read: (client: RegistryClient) => Promise<Value>) {
     const waiting = AbortSignal.timeout(limits.imageResolveMs);
-    const queue =
-      this.#lookups.get(query.namespace) ?? new LimitedQueue(imageLimits.registryLookups);
-    this.#lookups.set(query.namespace, queue);
-    const result = queue.run(async () => {
+    return this.#lookups.run(async () => {
       if (!waiting.aborted) return read(this.connect(query));
       throw new CodedError(
         'image_unavailable',
         `${query.image}: too many other images are waiting for their registries; try again`,
       );
-    });
-    return result.finally(() => queue.isIdle && this.#lookups.delete(query.namespace));
+    }, query.namespace);
   }
 
   #lackingKeys(

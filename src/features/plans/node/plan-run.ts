@@ -3,7 +3,7 @@
  * It needs only a clock, so simulations run it too.
  */
 import { once, setMaxListeners } from 'node:events';
-import { LimitedQueue } from '../../../async/limited-queue.ts';
+import { FairQueue } from '../../../async/fair-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -56,7 +56,7 @@ export class PlanRun {
   readonly #components: PlanRunComponents;
   readonly #signal: AbortSignal;
   readonly #endsAtMs: number;
-  readonly #calls = new LimitedQueue(planLimits.planCalls);
+  readonly #calls = new FairQueue({ limit: planLimits.planCalls });
   #sliceEndsAtMs: number;
 
   constructor(components: PlanRunComponents, withinMs: number, signal: AbortSignal) {

@@ -4,7 +4,8 @@
  * A plan first releases the version to all sites at once, which asks them in parallel. If no site
  * has a problem or a window, the order makes no difference. Otherwise a second pass takes turns.
  */
-import { LimitedQueue } from '../../../async/limited-queue.ts';
+
+import { mapInLanes } from '../../../async/map-in-lanes.ts';
 import type { Principal } from '../../../core/access/principal.ts';
 import type { Result } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -199,11 +200,8 @@ export class Planner {
       visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]),
     );
     const sizes = new Map<string, ContentSizes | null>();
-    const queue = new LimitedQueue(planLimits.planImages);
-    await Promise.all(
-      [...distinct].map(async ([key, content]) =>
-        sizes.set(key, await queue.run(() => this.#components.measure(content, state, signal))),
-      ),
+    await mapInLanes([...distinct], planLimits.planImages, async ([key, content]) =>
+      sizes.set(key, await this.#components.measure(content, state, signal)),
     );
     const sites = visible
       .sort((a, b) => (a.path < b.path ? -1 : 1))

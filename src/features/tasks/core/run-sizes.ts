@@ -7,6 +7,8 @@
  *    variables and unfinished parts, and all runs `runsBytes`. Finished runs make room for new
  *    ones, oldest first.
  */
+
+import { Ledger } from '../../../core/base/collections/ledger.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
@@ -39,7 +41,8 @@ export function findDisplacedRuns(
     if (refusal) return refused(refusal);
   }
   const partsBytes = (queue.openParts + queue.unplaced.size * places) * PART_BYTES;
-  if (queue.storedBytes + partsBytes + sizes.total <= taskLimits.namespaceRunsBytes) return ok([]);
+  if (queue.storedBytes + partsBytes + sizes.ledger.total <= taskLimits.namespaceRunsBytes)
+    return ok([]);
 
   const own = [...queue.runs.values()].filter(({ isOfParent }) => !isOfParent);
   for (const run of own) {
@@ -55,8 +58,7 @@ export function findDisplacedRuns(
 /** A running total of runs, in which each work object counts once. */
 export class RunSizes {
   readonly #works = new Set<TaskWork>();
-  readonly #byNamespace = new Map<string, number>();
-  total = 0;
+  readonly ledger = new Ledger();
 
   /** Counts the run unless it would exceed a limit. */
   add(
@@ -67,19 +69,14 @@ export class RunSizes {
     const namespace = namespaceOfId(id);
     const workBytes = this.#works.has(work) ? 0 : sizeOfWork(work);
     const bytes = workBytes + sizeOfVariables(env) + openParts * PART_BYTES;
-    const own = (this.#byNamespace.get(namespace) ?? 0) + bytes;
-    if (own > taskLimits.namespaceRunsBytes)
-      return refuse(`the namespace ${namespace}`, taskLimits.namespaceRunsBytes);
-    if (this.total + bytes > taskLimits.runsBytes)
-      return refuse('all namespaces together', taskLimits.runsBytes);
+    const budget = { share: taskLimits.namespaceRunsBytes, total: taskLimits.runsBytes };
+    const excess = this.ledger.findExcess(namespace, bytes, budget);
+    if (excess) {
+      const what = `the unfinished runs of ${excess.who} can have at most ${excess.limit / 2 ** 20} MiB of specs, configs, parameters and parts; wait for some of them, or put large files into an artifact`;
+      return { code: 'limit_reached', what, details: [] };
+    }
     this.#works.add(work);
-    this.#byNamespace.set(namespace, own);
-    this.total += bytes;
+    this.ledger.add(namespace, bytes);
     return null;
   }
-}
-
-function refuse(owner: string, limitBytes: number): RequestRefusal {
-  const what = `the unfinished runs of ${owner} can have at most ${limitBytes / 2 ** 20} MiB of specs, configs, parameters and parts; wait for some of them, or put large files into an artifact`;
-  return { code: 'limit_reached', what, details: [] };
 }

@@ -5,6 +5,8 @@
  *  - connections/bounded-declarations: A request may not take the declared ports beyond
  *    `limits.namespaceDeclaredPorts` in a namespace, or beyond `limits.declaredPorts` in total.
  */
+
+import { Ledger } from '../../../core/base/collections/ledger.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -35,18 +37,13 @@ export function explainExcessPorts(
     byService.set(name, count);
     growing.add(namespaceOf(name));
   }
-  const explain = (owner: string, count: number, max: number) =>
-    `${owner} would declare ${count} published ports, and the limit is ${max}; an entry for every site counts as ${sites}, and earlier versions count too, so delete unused services or write out the hosts and places`;
+  const ledger = new Ledger();
+  for (const [name, count] of byService) ledger.add(namespaceOf(name), count);
+  const budget = { share: limits.namespaceDeclaredPorts, total: limits.declaredPorts };
   for (const namespace of growing) {
-    let [own, total] = [0, 0];
-    for (const [name, count] of byService) {
-      total += count;
-      if (namespaceOf(name) === namespace) own += count;
-    }
-    if (own > limits.namespaceDeclaredPorts)
-      return explain(`the namespace ${namespace}`, own, limits.namespaceDeclaredPorts);
-    if (total > limits.declaredPorts)
-      return explain('all namespaces together', total, limits.declaredPorts);
+    const excess = ledger.findExcess(namespace, 0, budget);
+    if (excess)
+      return `${excess.who} would declare ${excess.use} published ports, and the limit is ${excess.limit}; an entry for every site counts as ${sites}, and earlier versions count too, so delete unused services or write out the hosts and places`;
   }
   return undefined;
 }

@@ -1,4 +1,6 @@
 /** Shares the limits on published ports among the namespaces (ADR 0042). */
+
+import { takeInTurns } from '../../../core/base/collections/ledger.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import { haveOneOwner, ownerOf } from './share-port.ts';
@@ -62,17 +64,9 @@ function findExcess(
   sizeOf: (port: PublishedPort) => number,
   budget: number,
 ): PublishedPort[] {
-  const used = new Map<string, number>();
-  const ranked = ports.map((port) => {
-    const rank = (used.get(ownerOf(port)) ?? 0) + sizeOf(port);
-    used.set(ownerOf(port), rank);
-    return { port, rank };
-  });
   let total = 0;
-  return ranked
-    .sort((a, b) => a.rank - b.rank)
-    .flatMap(({ port }) => {
-      total += sizeOf(port);
-      return total > budget ? port : [];
-    });
+  return takeInTurns(ports, ownerOf, sizeOf).filter((port) => {
+    total += sizeOf(port);
+    return total > budget;
+  });
 }

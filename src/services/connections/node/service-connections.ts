@@ -2,7 +2,7 @@
  * Manages the connections from one local instance to one of the services that it uses (ADR 0040).
  */
 import type { Duplex } from 'node:stream';
-import { LimitedQueue } from '../../../async/limited-queue.ts';
+import { FairQueue } from '../../../async/fair-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
@@ -48,7 +48,7 @@ export class ServiceConnections {
   readonly #records = new Map<string, TargetRecord>();
   /** The number of open streams, by instance. */
   readonly #openStreams = new Map<string, number>();
-  readonly #opening = new LimitedQueue(limits.openingConnections);
+  readonly #opening = new FairQueue({ limit: limits.openingConnections });
   #targets: readonly ServiceTarget[];
   #listedMs = Number.NEGATIVE_INFINITY;
   #listing: Promise<void> | null = null;

@@ -7,6 +7,7 @@ import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
 import { ioErrorCode } from '../../../adapters/shared/linux/io-errors.ts';
 import type { LimitedProcess } from '../../../adapters/shared/linux/limited-process.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -36,7 +37,7 @@ export class PolicyFile implements PolicyModule {
   #source = '';
   #cancelEnd: (() => void) | null = null;
   /** Resolves when all earlier queries have completed. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isStopped = false;
 
   constructor(components: PolicyProcessComponents, path: string) {
@@ -45,7 +46,7 @@ export class PolicyFile implements PolicyModule {
   }
 
   ask(question: PolicyQuery): Promise<PolicyResponse> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const loaded = await this.#loaded();
       const reply = loaded.ok ? await request(loaded.value, question) : loaded;
       if (!reply.ok) return refused({ problem: reply.error, isDown: true });
@@ -56,19 +57,13 @@ export class PolicyFile implements PolicyModule {
 
   /** Loads the module. Returns the reason if that fails, and null otherwise. */
   async load(): Promise<string | null> {
-    const loaded = await this.#inTurn(() => this.#loaded());
+    const loaded = await this.#queue.run(() => this.#loaded());
     return loaded.ok ? null : loaded.error;
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#endProcess();
-  }
-
-  #inTurn<T>(work: () => Promise<T> | T): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done;
-    return done;
   }
 
   /** A process that runs the current contents of the file. */
@@ -100,7 +95,7 @@ export class PolicyFile implements PolicyModule {
     }
     this.#process = started;
     this.#cancelEnd = this.#components.clock.startTimer(PROCESS_LIFETIME_MS, () => {
-      void this.#inTurn(() => started.end('was stopped'));
+      void this.#queue.run(async () => started.end('was stopped'));
     });
     const reply = await started.started();
     return reply.ok ? ok(started) : reply;

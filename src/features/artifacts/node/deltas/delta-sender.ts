@@ -5,8 +5,8 @@
  *    have a blob encoded against only a few different lists of bases.
  */
 import { Condition } from '../../../../async/condition.ts';
+import { FairQueue } from '../../../../async/fair-queue.ts';
 import { KeyedQueue } from '../../../../async/keyed-queue.ts';
-import { LimitedQueue } from '../../../../async/limited-queue.ts';
 import { SerialQueue } from '../../../../async/serial-queue.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
@@ -65,7 +65,7 @@ export class DeltaSender {
   readonly #turns = new KeyedQueue();
   readonly #encodings = new SerialQueue();
   /** Only lookups and encodings hold a segment in memory, however many children download. */
-  readonly #lookups = new LimitedQueue(artifactLimits.blobFetches);
+  readonly #lookups = new FairQueue({ limit: artifactLimits.blobFetches });
   /** The hashes of the lists of bases, by child and blob. */
   readonly #baseLists = new Map<string, Set<string>>();
   readonly #verified = new Map<string, { atMs: number; done: Promise<unknown> }>();

@@ -2,6 +2,7 @@
  * The records and files that a store has of one application at one site (core/copies/layout.ts).
  */
 import * as z from 'zod/mini';
+import { mapInLanes } from '../../../../async/map-in-lanes.ts';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import { extensible } from '../../../../core/model/compatibility.ts';
 import { parseBounded } from '../../../../core/model/validation.ts';
@@ -22,7 +23,7 @@ import {
 } from '../../core/copies/messages.ts';
 import { REPOSITORY_FILE } from '../../core/snapshot.ts';
 import type { BackupStorage, StorageEntry } from '../../ports/copies/backup-storage.ts';
-import { collect, hashChunks, hashOf, mapInLanes } from './files.ts';
+import { collect, hashChunks, hashOf } from './files.ts';
 import { decodeFileList } from './frames.ts';
 
 const READ_LANES = 8;

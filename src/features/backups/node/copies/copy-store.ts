@@ -9,6 +9,7 @@
  */
 import { rm } from 'node:fs/promises';
 import { KeyedQueue } from '../../../../async/keyed-queue.ts';
+import { mapInLanes } from '../../../../async/map-in-lanes.ts';
 import { unreachable } from '../../../../core/base/assert.ts';
 import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { splitLevel } from '../../../../core/base/ids.ts';
@@ -40,7 +41,7 @@ import {
   type RecordEntry,
   type SweepRules,
 } from './application-copies.ts';
-import { collect, hashLocal, hashOf, isDiskFull, mapInLanes, sizeOfLocal } from './files.ts';
+import { collect, hashLocal, hashOf, isDiskFull, sizeOfLocal } from './files.ts';
 import { listSites, StoreSpace, type StoreSpaceComponents } from './store-space.ts';
 
 const SWEEP_INTERVAL_MS = 3_600_000;

@@ -1,6 +1,7 @@
 /** Uploads the snapshots of a node, and downloads copies into its repositories. */
 import { appendFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mapInLanes } from '../../../../async/map-in-lanes.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { systemCode } from '../../../../io/system-code.ts';
@@ -12,7 +13,6 @@ import {
   hashLocal,
   hashOf,
   isDiskFull,
-  mapInLanes,
   moveDurably,
   sizeOfLocal,
   spareBytesAt,

@@ -2,6 +2,8 @@
  * One upload or download. Several files travel at a time to hide the round trips, in chunks whose
  * size follows the speed of the link, so that an interruption loses only seconds.
  */
+
+import { mapInLanes } from '../../../../async/map-in-lanes.ts';
 import { CodedError, type ErrorCode } from '../../../../core/model/errors.ts';
 import type { CopyDestination } from '../../../../core/model/spec/volume.ts';
 import type { Clock } from '../../../../ports/clock.ts';
@@ -17,7 +19,7 @@ import {
 } from '../../core/copies/messages.ts';
 import type { StorageRange } from '../../ports/copies/backup-storage.ts';
 import type { CopyTransfer } from '../../ports/snapshot-copies.ts';
-import { collect, hashLocal, hashOf, mapInLanes, readLocal } from './files.ts';
+import { collect, hashLocal, hashOf, readLocal } from './files.ts';
 import { decodeFileList, encodeFileList, type SendCopyCall } from './frames.ts';
 
 export const TRANSFER_LANES = 4;

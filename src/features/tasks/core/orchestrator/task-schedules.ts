@@ -7,6 +7,7 @@
  *    The others stay due, and namespaces take turns (ADR 0012).
  */
 
+import { takeInTurns } from '../../../../core/base/collections/ledger.ts';
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
@@ -54,14 +55,10 @@ export class TaskSchedules {
     const { nowMs, state } = this.#context;
     const due = state.resourcesOf('Task').flatMap((record) => {
       const startMs = this.#isDeferred(record) ? 0 : this.#nextStartOf(record);
-      return startMs !== null && startMs <= nowMs ? { task: record.name, startMs, turn: 0 } : [];
+      return startMs !== null && startMs <= nowMs ? { task: record.name, startMs } : [];
     });
-    const turns = new Map<string, number>();
-    for (const one of due.sort((a, b) => a.startMs - b.startMs)) {
-      one.turn = turns.get(namespaceOf(one.task)) ?? 0;
-      turns.set(namespaceOf(one.task), one.turn + 1);
-    }
-    const first = due.sort((a, b) => a.turn - b.turn).slice(0, taskLimits.taskStarts);
+    due.sort((a, b) => a.startMs - b.startMs);
+    const first = takeInTurns(due, ({ task }) => namespaceOf(task)).slice(0, taskLimits.taskStarts);
     return first.map(({ task }) => ({ do: 'begin', task }));
   }
 
