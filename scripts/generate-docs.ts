@@ -109,13 +109,14 @@ ${rows.join('\n')}
 /** `source`: the text of the files that define `limits`. */
 export function limitsPage(limits: Readonly<Record<string, number>>, source: string): string {
   const reasons = reasonsIn(source);
-  const rows = Object.entries(limits).map(
-    ([name, value]) =>
-      `| \`${name}\` | ${withUnit(name, value)} | ${cell(must(reasons.get(name), `a comment above the limit ${name}`))} |`,
-  );
+  const rows = Object.entries(limits).flatMap(([name, value]) => {
+    const reason = must(reasons.get(name), `a comment above the limit ${name}`);
+    if (reason.endsWith('@internal')) return [];
+    return `| \`${name}\` | ${withUnit(name, value)} | ${cell(reason)} |`;
+  });
   return `# Limits
 
-Every queue, message, list and wait has a maximum. At the limit Tendril refuses with a clear error, most often \`too_large\`, \`limit_reached\` or \`unavailable\` ([errors.md](errors.md)), and loses nothing that it has accepted.
+These are the limits that you can meet; the sizes of internal batches, buffers and caches are omitted. At a limit Tendril refuses with a clear error, most often \`too_large\`, \`limit_reached\` or \`unavailable\` ([errors.md](errors.md)), and loses nothing that it has accepted.
 
 | limit | value | what it bounds |
 |---|---|---|

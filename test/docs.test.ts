@@ -29,9 +29,11 @@ test('docs/reference/errors.md has every code', async () => {
   await expect(page).toMatchFileSnapshot('../docs/reference/errors.md');
 });
 
-test('docs/reference/limits.md has every limit', async () => {
+test('docs/reference/limits.md has every limit that is not internal', async () => {
   const page = limitsPage(allLimits, limitsSource);
-  for (const name of Object.keys(allLimits)) expect(page).toContain(`| \`${name}\` |`);
+  const omitted = Object.keys(allLimits).filter((name) => !page.includes(`| \`${name}\` |`));
+  expect(omitted).toHaveLength(limitsSource.match(/@internal\s+\*\//g)?.length ?? 0);
+  expect(omitted.filter((name) => page.includes(`\`${name}\``))).toEqual([]);
   await expect(page).toMatchFileSnapshot('../docs/reference/limits.md');
 });
 

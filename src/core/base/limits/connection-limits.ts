@@ -12,18 +12,19 @@ export const connectionLimits = {
   /**
    * Tunnels that one child or replica has open to an orchestrator. Protects the orchestrator's
    * memory. A member needs one, and more only while earlier ones are closing. Above the limit, the
-   * oldest tunnel is closed.
+   * oldest tunnel is closed. @internal
    */
   memberTunnels: 8,
   /** Concurrent connections over one tunnel. Protects the memory of both ends. */
   tunnelStreams: 10_000,
   /**
    * Data in flight in a tunnel, and unread data of one stream. Protects the memory of both ends.
+   * @internal
    */
   tunnelWindowBytes: 4 * 1024 * 1024,
   /**
    * Unread data of all streams of a tunnel. Above this, each stream may have only 64 KiB. Protects
-   * memory from readers that have stalled.
+   * memory from readers that have stalled. @internal
    */
   tunnelUnreadBytes: 16 * 1024 * 1024,
   /** The headers with which a stream in a tunnel is opened or accepted. Protects memory. */
@@ -45,7 +46,10 @@ export const connectionLimits = {
    * services from a machine that was removed meanwhile.
    */
   ticketLifetimeMs: 30 * 24 * 3_600_000,
-  /** The interval at which an orchestrator renews the tickets. Protects the disks of nodes. */
+  /**
+   * The interval at which an orchestrator renews the tickets. Protects the disks of nodes.
+   * @internal
+   */
   ticketRenewalMs: 24 * 3_600_000,
   /** Ports that one service publishes. Protects the size of its spec. */
   servicePublishedPorts: 16,
@@ -120,7 +124,7 @@ export const connectionLimits = {
   routeWaitMs: 15_000,
   /**
    * How long a route reuses a connection to an instance. Protects requests from an instance that
-   * stops, which happens 5 s after it is withdrawn.
+   * stops, which happens 5 s after it is withdrawn. @internal
    */
   routeReuseMs: 2_000,
   /** Pending HTTP-01 challenges of one host. Protects the size of messages to clusters. */
@@ -132,7 +136,7 @@ export const connectionLimits = {
    * from a link that is cut.
    */
   tunnelSilenceMs: 20_000,
-  /** Time without a response after which new connections use another tunnel. */
+  /** Time without a response after which new connections use another tunnel. @internal */
   tunnelResponseMs: 3_000,
   /** How long a connection waits for the first instance of a service that starts on demand. */
   serviceStartMs: 30_000,
@@ -159,7 +163,7 @@ export const connectionLimits = {
   namespaceFirewallEntries: 4_096,
   /**
    * Service connections that may be in the process of opening at once; further ones are queued.
-   * Protects them from timing out in a burst.
+   * Protects them from timing out in a burst. @internal
    */
   openingConnections: 128,
   /** Clients of one used service over UDP. Protects the memory of the node. */

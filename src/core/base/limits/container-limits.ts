@@ -43,9 +43,12 @@ export const containerLimits = {
   containerLabelLength: 4_096,
   /** Entries in each of a namespace's `allow` lists. Protects the log. */
   hostAllowances: 64,
-  /** Concurrent short requests to the container engine. Protects small machines. */
+  /** Concurrent short requests to the container engine. Protects small machines. @internal */
   engineConnections: 8,
-  /** Images for which a node caches the result of its check for device files. Protects memory. */
+  /**
+   * Images for which a node caches the result of its check for device files. Protects memory.
+   * @internal
+   */
   checkedImages: 1_000,
   /** Interrupted image transfers that a node remembers across restarts. Protects the disk. */
   interruptedImageTransfers: 100,
@@ -74,8 +77,11 @@ export const containerLimits = {
    * registry that hangs. It is shorter than the default update deadline.
    */
   imagePullIdleMs: 180_000,
-  /** Initial back-off between attempts to reach a container engine. Protects the CPU. */
+  /** Initial back-off between attempts to reach a container engine. Protects the CPU. @internal */
   engineRetryMinMs: 100,
-  /** Longest back-off between attempts to reach a container engine. Protects reports from delay. */
+  /**
+   * Longest back-off between attempts to reach a container engine. Protects reports from delay.
+   * @internal
+   */
   engineRetryMaxMs: 5_000,
 } as const;

@@ -20,25 +20,34 @@ export const etcdLimits = {
    * when both machines boot together.
    */
   etcdOpenMs: 30_000,
-  /** Initial back-off between attempts to reach etcd. Protects etcd from a flood of requests. */
+  /**
+   * Initial back-off between attempts to reach etcd. Protects etcd from a flood of requests.
+   * @internal
+   */
   etcdRetryMinMs: 50,
-  /** Longest back-off between attempts to reach etcd. Protects the requests that wait for etcd. */
+  /**
+   * Longest back-off between attempts to reach etcd. Protects the requests that wait for etcd.
+   * @internal
+   */
   etcdRetryMaxMs: 2_000,
-  /** Size of one value in etcd. Protects memory, because a whole page of values is read at once. */
+  /**
+   * Size of one value in etcd. Protects memory, because a whole page of values is read at once.
+   * @internal
+   */
   etcdRecordBytes: 256 * 1024,
   /**
    * Size of the log entries that stay in etcd after a snapshot has covered them. Protects etcd's
-   * limited storage.
+   * limited storage. @internal
    */
   etcdTailBytes: 8 * 1024 * 1024,
   /**
    * Size of one write to etcd. Protects the write from being refused: by default etcd accepts 1.5
-   * MiB.
+   * MiB. @internal
    */
   etcdTransactionBytes: 1024 * 1024,
   /**
    * Values in one read from etcd. Protects `responseBodyBytes`: values of the largest size take 8
-   * MiB, or 11 MiB as text.
+   * MiB, or 11 MiB as text. @internal
    */
   etcdPageRecords: 32,
 } as const;

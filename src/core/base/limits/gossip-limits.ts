@@ -9,7 +9,7 @@ export const gossipLimits = {
   datagramBytes: 1_400,
   /**
    * Size of a gossip datagram's payload. Protects `datagramBytes`, by leaving room for the
-   * encryption overhead and the sender's name.
+   * encryption overhead and the sender's name. @internal
    */
   datagramContentBytes: 1_290,
   /**
@@ -19,16 +19,17 @@ export const gossipLimits = {
   gossipSessions: 20_000,
   /**
    * Keys of a cluster that are valid at once during a rotation. Protects the members from an
-   * endless list.
+   * endless list. @internal
    */
   gossipKeys: 8,
   /**
    * Updates in one datagram. Protects its size. The remaining updates follow in later datagrams.
+   * @internal
    */
   gossipUpdates: 24,
   /**
    * Members whose state one ping carries. Protects its size. The states of the other members follow
-   * in turn.
+   * in turn. @internal
    */
   gossipPage: 64,
 } as const;

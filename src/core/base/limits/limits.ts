@@ -2,6 +2,9 @@
  * The size and time limits of the kernel; each feature has its own in `core/limits.ts`. Each
  * comment says what the limit bounds and what it protects; docs/reference/limits.md is generated
  * from them. At a limit Tendril refuses with a clear error, and loses nothing that it has accepted.
+ *
+ * A comment ends in `@internal` if no user can meet the limit: it sizes a batch, a buffer or a
+ * cache, paces work, or stops only a peer that breaks the protocol. The page omits these.
  */
 
 import { accessLimits } from './access-limits.ts';
@@ -169,12 +172,12 @@ export const limits = {
   taskOutputLength: 1_024,
   /**
    * How long an idle WebAssembly process is kept for the next task that uses the same module.
-   * Protects memory.
+   * Protects memory. @internal
    */
   wasmIdleMs: 5_000,
   /**
    * Idle WebAssembly processes on one node. Protects the node's memory, because idle processes have
-   * no memory reservation.
+   * no memory reservation. @internal
    */
   wasmIdleProcesses: 8,
   ...versionLimits,
@@ -187,11 +190,11 @@ export const limits = {
    * Operations that a queue runs at once, or starts in a burst. Protects users from a typing error.
    */
   queueOperations: 100,
-  /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. */
+  /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. @internal */
   debugFrameBytes: 256 * 1024,
   /**
    * Time between the heartbeats of an `exec`, `cp` or `port-forward` session. Protects the session
-   * from NAT routers that drop idle connections.
+   * from NAT routers that drop idle connections. @internal
    */
   debugHeartbeatMs: 10_000,
   /**
@@ -212,7 +215,7 @@ export const limits = {
   /**
    * Recent changes to a child's desired state that the parent remembers, so that it can recognise
    * the version in a hello. A child that is further behind gets its whole desired state. Protects
-   * the memory and the snapshots of the parent.
+   * the memory and the snapshots of the parent. @internal
    */
   versionStamps: 32,
   ...volumeLimits,
@@ -239,18 +242,23 @@ export const limits = {
   uplinkOutgoingBytes: 8 * 1024 * 1024,
   /**
    * Size above which the response to a hello begins with an empty part. Protects a child on a slow
-   * link, which sends no heartbeat before the first part and would count as offline.
+   * link, which sends no heartbeat before the first part and would count as offline. @internal
    */
   helloResponseBytes: 32 * 1024,
-  /** MQTT packets of one child in a turn of the event loop. Protects the other children. */
+  /**
+   * MQTT packets of one child in a turn of the event loop. Protects the other children. @internal
+   */
   uplinkTurnPackets: 8,
-  /** Size of an MQTT packet other than PUBLISH. Protects the parent's CPU. */
+  /** Size of an MQTT packet other than PUBLISH. Protects the parent's CPU. @internal */
   uplinkControlBytes: 8 * 1024,
-  /** MQTT packets from a child that is not reading the responses. Protects the parent's memory. */
+  /**
+   * MQTT packets from a child that is not reading the responses. Protects the parent's memory.
+   * @internal
+   */
   uplinkUnreadPackets: 20_000,
   /**
    * Addresses of an orchestrator's replicas that a client keeps. Protects clients from an unbounded
-   * list. Equal to `orchestratorReplicas`.
+   * list. Equal to `orchestratorReplicas`. @internal
    */
   orchestratorAddresses: 32,
   /**
@@ -272,12 +280,12 @@ export const limits = {
   uplinkWatchers: 8,
   /**
    * Assignments in one `desired` message. Protects the parent's other children, which wait while it
-   * writes the message.
+   * writes the message. @internal
    */
   desiredBatch: 500,
   /**
    * Characters of the assignments in a `desired` message that has more than one. Protects
-   * `uplinkMessageBytes`: in UTF-8 a character takes at most three bytes.
+   * `uplinkMessageBytes`: in UTF-8 a character takes at most three bytes. @internal
    */
   desiredBatchLength: 1024 * 1024,
   /**
@@ -306,7 +314,7 @@ export const limits = {
   /**
    * Placement decisions in one round (docs/adr/0012). Protects other requests, which wait about ten
    * milliseconds for a round (bench/commit.ts). The entry of one round stays far below
-   * `logEntryBytes`.
+   * `logEntryBytes`. @internal
    */
   decisionsPerRound: 256,
   /** The wait between two rounds for a service in a reconciliation loop. Protects the disk. */
@@ -325,11 +333,12 @@ export const limits = {
   /**
    * Children and instances that the failed searches of one round examine. After that, each service
    * gets one more search and continues in the next step. Protects the orchestrator from long steps.
+   * @internal
    */
   failedSearchRecords: 16_000,
   /**
    * Distinct requirements for which an orchestrator caches a ranking of its children. Protects its
-   * memory: each ranking has one entry for every child.
+   * memory: each ranking has one entry for every child. @internal
    */
   placementRankings: 16,
   ...placementLimits,
@@ -342,12 +351,12 @@ export const limits = {
   rememberedRefusalLength: 1_024,
   /**
    * Log entries between two snapshots. Protects the startup time, because they are replayed at
-   * startup.
+   * startup. @internal
    */
   logEntriesPerSnapshot: 4_096,
   /**
    * Size of the log entries between two snapshots, unless the last snapshot was larger. Protects
-   * the memory of the replicas, which hold these entries.
+   * the memory of the replicas, which hold these entries. @internal
    */
   logBytesPerSnapshot: 8 * 1024 * 1024,
   /**
@@ -360,11 +369,12 @@ export const limits = {
    * request body plus the data that the orchestrator adds.
    */
   logEntryBytes: 4 * 1024 * 1024,
-  /**
-   * Log entries per disk sync. Protects their latency; larger batches gain nothing.
-   */
+  /** Log entries per disk sync. Protects their latency; larger batches gain nothing. @internal */
   logBatchEntries: 512,
-  /** Size of the log entries in one disk sync. Protects memory, which holds two copies of them. */
+  /**
+   * Size of the log entries in one disk sync. Protects memory, which holds two copies of them.
+   * @internal
+   */
   logBatchBytes: 4 * 1024 * 1024,
   /**
    * A sender's next request is refused while `backlogRequests` of its requests are uncommitted and
@@ -379,47 +389,52 @@ export const limits = {
   logQueueBytes: 32 * 1024 * 1024,
   /**
    * Unacknowledged messages with log entries to one follower. Protects the memory of leader and
-   * follower. The limit is high enough to saturate a high-latency link.
+   * follower. The limit is high enough to saturate a high-latency link. @internal
    */
   raftMessagesInFlight: 64,
   /**
    * Size of the unacknowledged messages with log entries to one follower. Protects the memory of
-   * the leader from a follower that stops reading.
+   * the leader from a follower that stops reading. @internal
    */
   raftBytesInFlight: 16 * 1024 * 1024,
   /**
    * Log entries that are kept although a snapshot contains them. Protects the network: a replica
-   * that was briefly offline does not need a snapshot.
+   * that was briefly offline does not need a snapshot. @internal
    */
   logTailEntries: 1_024,
-  /** Size of the log entries that are kept although a snapshot contains them. Protects memory. */
+  /**
+   * Size of the log entries that are kept although a snapshot contains them. Protects memory.
+   * @internal
+   */
   logTailBytes: 4 * 1024 * 1024,
   /**
    * Factor by which the log may exceed its usual length between two snapshots while a replica is
    * catching up. Protects the memory of the leader: a longer log is truncated, and the replica gets
-   * a new snapshot.
+   * a new snapshot. @internal
    */
   raftSnapshotsHeld: 4,
   /** Reads that wait until a quorum confirms the leader. Protects the memory of the leader. */
   raftReads: 4_096,
   /**
    * Size of one message between replicas. Protects the memory of the receiver. It is large enough
-   * for a full batch of log entries or a piece of a snapshot.
+   * for a full batch of log entries or a piece of a snapshot. @internal
    */
   peerFrameBytes: 4 * 1024 * 1024 + 64 * 1024,
   /**
    * Data buffered for a replica that reads too slowly. Protects the memory of the sender, which
-   * drops further messages. The limit exceeds `raftBytesInFlight` by more than one batch.
+   * drops further messages. The limit exceeds `raftBytesInFlight` by more than one batch. @internal
    */
   peerOutgoingBytes: 24 * 1024 * 1024,
   /**
    * Streams that one replica relays, or opens through relays. Protects its memory. The largest
    * group fits even if its 465 other pairs are linked through this replica, with two streams each.
+   * @internal
    */
   relayedPeerStreams: 1_024,
   /**
    * Routes that a replica keeps from each directly connected replica. Protects its memory. Twice
    * `orchestratorReplicas`, because a replica that is catching up knows both old and new members.
+   * @internal
    */
   routesPerNeighbour: 64,
   /**
@@ -430,12 +445,13 @@ export const limits = {
   /**
    * Size of the replica list in a message between replicas. Protects the memory of the receiver. It
    * is large enough for the maximum number of replicas with the longest names and addresses.
+   * @internal
    */
   peerMembershipBytes: 32 * 1024,
   ...etcdLimits,
   /**
    * Size of one piece of a snapshot. Protects the latency of proposals, which wait for at most one
-   * piece.
+   * piece. @internal
    */
   snapshotPieceBytes: 1024 * 1024,
   /**

@@ -9,13 +9,16 @@ export const linkLimits = {
   monthlyBudgetMin: 1024 * 1024,
   /**
    * The size of a compressed message after decompression; larger messages are sent uncompressed.
-   * Protects the receiver from a few bytes that take long to parse.
+   * Protects the receiver from a few bytes that take long to parse. @internal
    */
   uplinkInflatedBytes: 256 * 1024,
-  /** Digests of specs and texts in a hello. Protects a link that often reconnects. */
+  /** Digests of specs and texts in a hello. Protects a link that often reconnects. @internal */
   helloDigests: 512,
-  /** Digests of a session before both ends forget them. Protects the parent's memory. */
+  /** Digests of a session before both ends forget them. Protects the parent's memory. @internal */
   sessionDigests: 4_096,
-  /** Characters of a session's specs and texts before both ends forget them. Protects the child. */
+  /**
+   * Characters of a session's specs and texts before both ends forget them. Protects the child.
+   * @internal
+   */
   sessionTextsLength: 8 * 1024 * 1024,
 } as const;

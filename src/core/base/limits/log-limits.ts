@@ -9,6 +9,7 @@ export const logLimits = {
   eventsPerSubject: 20,
   /**
    * Events that an orchestrator's event file may hold before it is compacted. Protects its disk.
+   * @internal
    */
   storedEvents: 4_000,
   /**

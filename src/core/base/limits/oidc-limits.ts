@@ -6,7 +6,7 @@ export const oidcLimits = {
   oidcTokenLength: 12_288,
   /** Groups in one ID token. Protects the requests to clusters, which contain them. */
   oidcGroups: 200,
-  /** Verified ID tokens that an orchestrator caches. Protects its memory. */
+  /** Verified ID tokens that an orchestrator caches. Protects its memory. @internal */
   oidcTokens: 4_096,
   /** Size of a response from the identity provider. Protects memory. */
   oidcResponseBytes: 256 * 1024,

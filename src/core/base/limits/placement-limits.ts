@@ -3,17 +3,21 @@
  * They are part of `limits`.
  */
 export const placementLimits = {
-  /** Children or instances that one step examines. Protects heartbeats, which wait for the step. */
+  /**
+   * Children or instances that one step examines. Protects heartbeats, which wait for the step.
+   * @internal
+   */
   recordsPerStep: 1_000,
   /**
    * Characters of a snapshot that one step writes. Protects heartbeats, which wait for the step.
+   * @internal
    */
   snapshotPartLength: 128 * 1024,
   /** Items in one page of a list. Protects heartbeats, which wait while the page is selected. */
   pageItems: 1_000,
   /**
    * Time spent writing a list before yielding to other work. Protects heartbeats, which wait
-   * meanwhile.
+   * meanwhile. @internal
    */
   listPartMs: 2,
   /** Size of a policy module's file. Protects the memory of the orchestrator. */
@@ -29,7 +33,7 @@ export const placementLimits = {
    * orchestrator. It is large enough for one score per child, up to the `children` limit.
    */
   policyModuleOutputBytes: 1024 * 1024,
-  /** Responses of a policy module that an orchestrator caches. Protects its memory. */
+  /** Responses of a policy module that an orchestrator caches. Protects its memory. @internal */
   policyModuleResponses: 128,
   /** The highest priority of a service. */
   priority: 1_000,

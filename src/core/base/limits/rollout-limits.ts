@@ -8,7 +8,7 @@ export const rolloutLimits = {
   waveSelectorsLength: 4_096,
   /**
    * Sites and instances that the checks of rollouts examine in one tick; the other rollouts follow
-   * in later ticks. Protects heartbeats and requests, which wait for the tick.
+   * in later ticks. Protects heartbeats and requests, which wait for the tick. @internal
    */
   rolloutRecordsPerTick: 10_000,
   /**
@@ -34,7 +34,7 @@ export const rolloutLimits = {
   pins: 200,
   /** Failed and skipped sites in a region's report. Protects its link. Others look pending. */
   siteOutcomes: 100,
-  /** Times that the progress of one soak is stored. Protects the disk. */
+  /** Times that the progress of one soak is stored. Protects the disk. @internal */
   soakCheckpoints: 20,
   /** Maintenance windows of one Site. Protects the size of snapshots. */
   maintenanceWindows: 14,

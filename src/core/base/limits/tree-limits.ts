@@ -3,12 +3,12 @@ export const treeLimits = {
   /**
    * Number of nodes up to which a cluster reports each change immediately. Protects its parent: a
    * larger cluster batches the changes to its summary, and the progress of services that run on
-   * every node.
+   * every node. @internal
    */
   smallClusterNodes: 16,
   /**
    * Time for which a cluster above `smallClusterNodes` batches its changes. Protects its parent and
-   * its link.
+   * its link. @internal
    */
   largeClusterReportMs: 1_000,
   /**
@@ -40,12 +40,12 @@ export const treeLimits = {
   /**
    * Work spent on merging summaries in one step, measured in points of their free-capacity
    * histograms. Protects other requests, which wait meanwhile. A single node's summary costs about
-   * 12.
+   * 12. @internal
    */
   summaryWorkPerStep: 2_048,
   /**
-   * Size of the instances in one report, or in one part of a hello. Protects the parent's
-   * other children, which wait while it reads the message. About 500 instances fit.
+   * Size of the instances in one report, or in one part of a hello. Protects the parent's other
+   * children, which wait while it reads the message. About 500 instances fit. @internal
    */
   reportPartBytes: 128 * 1024,
   /** Revoked keys and tokens that are remembered. Protects the links to sites, which get them. */

@@ -5,12 +5,12 @@
 export const userLimits = {
   /**
    * Cells in a capacity grid, the 8 by 8 map of where a service's instances run. Protects the size
-   * of reports and of desired state.
+   * of reports and of desired state. @internal
    */
   gridCells: 64,
   /**
    * Capacity grids in one message to a cluster. Protects `uplinkMessageBytes`, because a grid takes
-   * up to 16 KiB. The remaining grids follow in the next message.
+   * up to 16 KiB. The remaining grids follow in the next message. @internal
    */
   siblingGrids: 64,
   /**
@@ -30,7 +30,10 @@ export const userLimits = {
    * memory. Further users are not measured until others have left.
    */
   measuredUsers: 4_096,
-  /** Most recent round-trip times that a node keeps for one user. Protects the node's memory. */
+  /**
+   * Most recent round-trip times that a node keeps for one user. Protects the node's memory.
+   * @internal
+   */
   windowValues: 64,
   /**
    * Networks of one service whose users were moved to another instance. Protects the size of
@@ -44,7 +47,7 @@ export const userLimits = {
   handoverNetworks: 256,
   /**
    * Connections of one instance that `handover: close` watches at a time. Protects the node's CPU.
-   * Further connections follow when these have closed.
+   * Further connections follow when these have closed. @internal
    */
   closedConnections: 128,
   /**

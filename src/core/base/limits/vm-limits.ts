@@ -14,7 +14,7 @@ export const vmLimits = {
   vmProcessors: 64,
   /**
    * Size of one message from QEMU. Protects the memory of the node from a guest that has
-   * compromised QEMU.
+   * compromised QEMU. @internal
    */
   qmpMessageBytes: 1024 * 1024,
   /**

@@ -20,7 +20,7 @@ export const volumeLimits = {
   reportedFoldersLength: 32_768,
   /**
    * Size of the volume reports in one log entry, as JSON. Protects `logEntryBytes`. Only a hostile
-   * child exceeds it alone, and its reports are ignored.
+   * child exceeds it alone, and its reports are ignored. @internal
    */
   volumeEntryBytes: 3 * 1024 * 1024,
   /**

@@ -20,10 +20,10 @@ export const siteLimits = {
   reasonLength: 200,
   /**
    * Size of the overviews in one message; the rest follow in later reports. Protects the parent's
-   * other children, and keeps the message within `limits.uplinkMessageValues`.
+   * other children, and keeps the message within `limits.uplinkMessageValues`. @internal
    */
   reportBytes: 24 * 1024,
-  /** Sites in one message. Protects the same as `reportBytes`. */
+  /** Sites in one message. Protects the same as `reportBytes`. @internal */
   reportedSites: 100,
   /**
    * Size of the overviews that one child may report for the sites below it. Protects memory and the
@@ -32,15 +32,21 @@ export const siteLimits = {
   bytesBelowChild: 4 * 1024 * 1024,
   /** Like `bytesBelowChild`, for all children together. */
   bytesBelowChildren: 24 * 1024 * 1024,
-  /** Service entries that are remembered so that sites can share them. Protects memory. */
+  /**
+   * Service entries that are remembered so that sites can share them. Protects memory. @internal
+   */
   sharedServices: 1_000,
-  /** Size of the statuses in one log entry. Protects other requests, which wait meanwhile. */
+  /**
+   * Size of the statuses in one log entry. Protects other requests, which wait meanwhile. @internal
+   */
   entryBytes: 256 * 1024,
-  /** Time for which a change must last before it is stored. Protects the disk. */
+  /** Time for which a change must last before it is stored. Protects the disk. @internal */
   storeAfterMs: 3_000,
-  /** Times that the status of one site is stored in quick succession. Protects the disk. */
+  /**
+   * Times that the status of one site is stored in quick succession. Protects the disk. @internal
+   */
   storesAtOnce: 10,
-  /** Time between further stores. Protects the disk from a link that keeps flapping. */
+  /** Time between further stores. Protects the disk from a link that keeps flapping. @internal */
   storeEachMs: 2 * 60_000,
   /** Names of the secrets that one site was sent. Protects the size of snapshots. */
   sentSecrets: 10_000,

@@ -44,9 +44,9 @@ export const alertLimits = {
   problemSourceBytes: 2 * 1024 * 1024,
   /** Sites that a change names while it waits for a webhook. Protects the size of snapshots. */
   waitingSites: 50,
-  /** Default alerts that one log entry raises or resolves. Protects other requests. */
+  /** Default alerts that one log entry raises or resolves. Protects other requests. @internal */
   problemSteps: 200,
-  /** Size of the changes to alerts in one log entry. Protects other requests. */
+  /** Size of the changes to alerts in one log entry. Protects other requests. @internal */
   alertEntryBytes: 512 * 1024,
   /** Time for a webhook to respond. Protects the leader from servers that hang. */
   webhookTimeoutMs: 10_000,

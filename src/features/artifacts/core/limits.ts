@@ -34,32 +34,37 @@ export const artifactLimits = {
   diskReserveBytes: 256 * 1024 * 1024,
   /** Copies of one artifact with different modes or owners on a node. Protects its disk. */
   artifactCopies: 16,
-  /** Files that a machine fetches at the same time. Protects its memory and its link. */
+  /** Files that a machine fetches at the same time. Protects its memory and its link. @internal */
   blobFetches: 4,
   /** Uploaded files that a machine remembers, and their users. Protects its memory. */
   knownBlobs: 50_000,
   /**
    * Total size of the pieces that all concurrent readers of stored files get at a time. Protects
-   * the memory of an orchestrator when all of its children fetch a file at once.
+   * the memory of an orchestrator when all of its children fetch a file at once. @internal
    */
   blobReadBytes: 8 * 1024 * 1024,
-  /** Blobs that a child names as the bases of one delta. Protects the CPU of its parent. */
+  /**
+   * Blobs that a child names as the bases of one delta. Protects the CPU of its parent. @internal
+   */
   deltaBases: 32,
   /**
    * Different lists of bases with which a child gets deltas of one blob. With further lists, the
-   * blob is only compressed. Protects the CPU and the disk of its parent.
+   * blob is only compressed. Protects the CPU and the disk of its parent. @internal
    */
   deltaBaseLists: 4,
   /**
    * Files of an archive, and of its bases together, that are compared for a delta. Further files
-   * are only compressed. Protects the memory of an orchestrator.
+   * are only compressed. Protects the memory of an orchestrator. @internal
    */
   deltaFiles: 200_000,
-  /** Downloads whose bases or failures a machine remembers. Protects its memory. */
+  /** Downloads whose bases or failures a machine remembers. Protects its memory. @internal */
   rememberedDeltas: 10_000,
-  /** Downloads that get deltas while the parent's disk is full. Protects its memory. */
+  /** Downloads that get deltas while the parent's disk is full. Protects its memory. @internal */
   unsavedPatches: 32,
-  /** Minimum time between checks of a blob that children report as damaged. Protects the disk. */
+  /**
+   * Minimum time between checks of a blob that children report as damaged. Protects the disk.
+   * @internal
+   */
   blobVerifyIntervalMs: 600_000,
   /** Upgrade packages that a machine keeps as bases for the next ones. Protects its disk. */
   knownPackages: 8,

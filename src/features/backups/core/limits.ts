@@ -17,7 +17,9 @@ export const backupLimits = {
   volumeJobs: 64,
   /** Jobs of one application that run or wait on a node. Protects the node's memory. */
   runningVolumeJobs: 4,
-  /** Uncompressed size of a chunk of an import. Protects a slow link from large retries. */
+  /**
+   * Uncompressed size of a chunk of an import. Protects a slow link from large retries. @internal
+   */
   importChunkBytes: 512 * 1024,
   /** How long an import waits for its next chunk. Protects the disk from an abandoned import. */
   importSilenceMs: 120_000,

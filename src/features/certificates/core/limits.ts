@@ -9,7 +9,7 @@ export const certificateLimits = {
   waitingHosts: 1_000,
   /** Like `waitingHosts`, for one namespace. Protects the other namespaces. */
   namespaceWaitingHosts: 100,
-  /** Size of the changes to hosts in one log entry. Protects other requests. */
+  /** Size of the changes to hosts in one log entry. Protects other requests. @internal */
   hostEntryBytes: 256 * 1024,
   /** Replaced certificates that are kept so that they can be revoked. Protects snapshots. */
   retiredCertificates: 3_000,

@@ -17,7 +17,10 @@ export const composeLimits = {
   composeResultBytes: 16 * 1024 * 1024,
   /** The patches, errors and variables of all sites during a conversion. Protects memory. */
   composeSiteResultsBytes: 64 * 1024 * 1024,
-  /** The results that are kept for the next `apply` of all projects together. Protects memory. */
+  /**
+   * The results that are kept for the next `apply` of all projects together. Protects memory.
+   * @internal
+   */
   composeRecentResultsBytes: 8 * 1024 * 1024,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,

@@ -17,7 +17,7 @@ export const formationLimits = {
   scalingWindowMs: 86_400_000,
   /**
    * How far one report of a formed cluster can advance the numbers of formations after a restore.
-   * Protects them from overflowing.
+   * Protects them from overflowing. @internal
    */
   formationNumberJump: 100_000,
   /** Finished operations that an orchestrator keeps. Bounds the size of its snapshots. */

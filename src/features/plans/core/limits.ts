@@ -14,11 +14,11 @@ export const planLimits = {
   planGrowth: 0.05,
   /** Retries of a call to a site that is busy. Protects the plan's time. */
   planRetries: 3,
-  /** Open calls of one plan. Protects the streams for logs and debugging. */
+  /** Open calls of one plan. Protects the streams for logs and debugging. @internal */
   planCalls: 64,
-  /** Images that one plan measures at a time. Protects registries. */
+  /** Images that one plan measures at a time. Protects registries. @internal */
   planImages: 4,
-  /** The time for which a plan computes without a break. Protects heartbeats. */
+  /** The time for which a plan computes without a break. Protects heartbeats. @internal */
   planSliceMs: 10,
   /** Instances in a state that is copied, which cannot be interrupted. Protects heartbeats. */
   planInstances: 20_000,

@@ -33,23 +33,23 @@ export const taskLimits = {
   taskRetries: 100,
   /** Exit codes that count as the success of one task. Protects the size of a lease. */
   taskExitCodes: 32,
-  /** Attempts leased by one message or one log entry. Bounds the size of both. */
+  /** Attempts leased by one message or one log entry. Bounds the size of both. @internal */
   taskLeases: 1_000,
   /**
    * Comparisons of one namespace's waiting parts with children, after which a round leaves the
-   * remaining parts to the next one. Protects the leader's event loop.
+   * remaining parts to the next one. Protects the leader's event loop. @internal
    */
   taskComparisons: 20_000,
   /**
    * Tasks that one log entry starts by schedule, and tasks that it starts after other tasks. The
-   * rest start with the next entries. Protects the event loop of each replica.
+   * rest start with the next entries. Protects the event loop of each replica. @internal
    */
   taskStarts: 25,
   /** Children that may refuse one part before it fails. Protects the size of snapshots. */
   taskRefusals: 100,
   /**
    * Size of the results in one message or log entry, both of which have their own size limit. The
-   * remaining results go into the next one.
+   * remaining results go into the next one. @internal
    */
   taskResultsLength: 512 * 1024,
   /** Size of a cluster's report with the results of its nodes. Protects messages and the log. */

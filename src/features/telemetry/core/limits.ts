@@ -10,7 +10,10 @@ export const telemetryLimits = {
   spanTextLength: 1_000,
   /** Length of an exported line of output. Longer lines are cut. Protects the size of a batch. */
   exportedLineLength: 16 * 1024,
-  /** Uncompressed size of a batch for the collector. Protects slow links from large retries. */
+  /**
+   * Uncompressed size of a batch for the collector. Protects slow links from large retries.
+   * @internal
+   */
   exportBatchBytes: 256 * 1024,
   /** Largest `buffer` of an Exporter, for each signal. Protects the disk. */
   exportBufferBytes: 1024 ** 3,

@@ -18,6 +18,6 @@ export const moveLimits = {
   startMs: 600_000,
   /** How long a target keeps a partial copy without further steps. Protects its disk. */
   idleDraftMs: 3_600_000,
-  /** The size of a node's response to a step. Protects the coordinator's memory. */
+  /** The size of a node's response to a step. Protects the coordinator's memory. @internal */
   responseBytes: 16_384,
 } as const;

@@ -1,5 +1,8 @@
 export const copyLimits = {
-  /** Bytes of a backup in one request. Protects the memory of the orchestrators that relay it. */
+  /**
+   * Bytes of a backup in one request. Protects the memory of the orchestrators that relay it.
+   * @internal
+   */
   copyChunkBytes: 512 * 1024,
   /** Concurrent backup requests of one child. Protects the memory of its parent. */
   copyRequestsPerChild: 128,
