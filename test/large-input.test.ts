@@ -2,11 +2,12 @@
 import { getHeapStatistics } from 'node:v8';
 import { expect, test } from 'vitest';
 import * as z from 'zod/mini';
+import { boundedString } from '../src/core/base/length-checks.ts';
 import { limits } from '../src/core/base/limits/limits.ts';
 import { extensible, tolerant } from '../src/core/model/compatibility.ts';
 import { parseBounded } from '../src/core/model/validation.ts';
 
-const item = z.object({ name: z.string().check(z.minLength(1)) });
+const item = z.object({ name: boundedString(4).check(z.minLength(1)) });
 const listOf = (value: unknown, length = 10_000) => Array.from({ length }, () => value);
 const keysOf = (value: unknown) => ({ ...listOf(value) });
 
@@ -19,7 +20,7 @@ test.each([
   const checked = (schema as z.ZodMiniType).check(
     z.refine(() => expect.unreachable('a check saw an incomplete value')),
   );
-  for (const wrong of [{}, { name: '' }])
+  for (const wrong of [{}, { name: '' }, { name: 'too long' }])
     expect(parseBounded(checked, repeat(wrong)).error?.issues).toHaveLength(1);
   expect(parseBounded(schema, repeat({ name: 'a' })).data).toEqual(repeat({ name: 'a' }));
 });
@@ -29,13 +30,14 @@ test('validation stops among the wrong keys of a record', () => {
   const key = z.string().check(z.refine((name) => !seen.add(name)));
   const { error } = parseBounded(z.record(key, z.string()), keysOf('a'));
   expect(error?.issues).toMatchObject([{ message: 'has too many errors' }]);
-  expect(seen.size).toBeLessThanOrEqual(limits.fullyValidatedValues + 1);
+  expect(seen.size).toBeLessThanOrEqual(limits.validationErrors + 1);
 });
 
-test('a small input has all of its errors, and a large one those of its checks', () => {
-  expect(parseBounded(z.array(item), listOf({}, 20)).error?.issues).toHaveLength(20);
-  const few = [...listOf({ name: 'a' }), ...listOf({ name: '' }, 20)];
-  expect(parseBounded(z.array(item), few).error?.issues).toHaveLength(20);
+test('a large input with few errors has the same ones as without the limit', () => {
+  const input = [...listOf({ name: 'a' }), {}, { name: '' }, { name: 'too long' }, 1];
+  const { error } = parseBounded(z.array(item), input);
+  expect(error?.issues).toHaveLength(4);
+  expect(error?.issues).toEqual(z.array(item).safeParse(input).error?.issues);
 });
 
 test.each([

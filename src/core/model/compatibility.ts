@@ -51,7 +51,7 @@ const keepSparse = observe(({ value }) => {
 });
 
 /** A check that never fails, and also sees values that have errors. */
-export function observe(look: (payload: z.core.ParsePayload) => void): z.core.$ZodCheck<never> {
+export function observe(look: (payload: z.core.ParsePayload) => void): z.core.$ZodCheck<unknown> {
   const when = (payload: z.core.ParsePayload) => {
     look(payload);
     return false;

@@ -36,8 +36,8 @@ export function validate<S extends z.core.$ZodType>(
 
 /**
  * Like `safeParse`, for input from a user or from another machine. zod collects every error, so a
- * megabyte of empty objects would take a gigabyte to validate (ADR 0020). The values are therefore
- * counted first, and the validation of a large input stops early.
+ * megabyte of empty objects would take a gigabyte to validate (ADR 0020). The errors of a large
+ * input are therefore counted before they are collected.
  */
 export function parseBounded<S extends z.core.$ZodType>(
   schema: S,
@@ -45,20 +45,22 @@ export function parseBounded<S extends z.core.$ZodType>(
   options?: z.core.ParseContext<Issue>,
 ): z.core.util.SafeParseResult<z.output<S>> {
   if (!isLarge(value)) return z.safeParse(schema, value, options);
-  // `abortEarly` is undocumented. It ends lists and objects at the first value of the wrong type.
+  // `abortEarly` stops at the first wrong type, but neither in a record nor after a failed check.
   const early = { ...options, abortEarly: true };
-  // A check may validate a part of its value.
-  const outerErrors = errors;
-  errors = 0;
-  try {
-    return z.safeParse(withErrorLimit(schema), value, early);
-  } catch (thrown) {
-    if (errors <= limits.fullyValidatedValues) throw thrown;
-    const issue = { code: 'custom' as const, path: [], message: 'has too many errors' };
-    return { success: false, error: new z.core.$ZodError([issue]) as z.core.$ZodError<never> };
-  } finally {
-    errors = outerErrors;
+  for (const attempt of [options, early]) {
+    // A check may validate a part of its value.
+    const outerErrors = errors;
+    errors = 0;
+    try {
+      const result = z.safeParse(withErrorLimit(schema), value, attempt);
+      return result.success ? result : z.safeParse(schema, value, attempt);
+    } catch (error) {
+      if (errors <= limits.validationErrors) throw error;
+    } finally {
+      errors = outerErrors;
+    }
   }
+  return z.safeParse(z.never('has too many errors'), value);
 }
 
 function isLarge(value: unknown): boolean {
@@ -66,24 +68,31 @@ function isLarge(value: unknown): boolean {
   for (const one of values)
     if (typeof one === 'object' && one !== null && !ArrayBuffer.isView(one))
       for (const part of Array.isArray(one) ? one : Object.values(one))
-        if (values.push(part) > limits.fullyValidatedValues) return true;
+        if (values.push(part) > limits.validationErrors) return true;
   return false;
 }
 
 let errors = 0;
 
-/** Ends a validation that `abortEarly` does not: in a record, or after a failed check. */
 const countErrors = observe(({ issues }) => {
   errors += issues.length;
-  if (errors > limits.fullyValidatedValues) throw new RangeError('too many errors');
+  if (errors > limits.validationErrors) throw new RangeError('too many errors');
 });
 
+const failedCheck = z.unknown().check(z.refine(() => false, { abort: true }));
+
 const withErrorLimit = createRewriter((def) => {
-  const counted = (part: z.core.$ZodType) => (part as z.ZodMiniType<never>).check(countErrors);
+  // No check runs after a failed length, unless a union of several such failures hides it.
+  const counted = (item: z.core.$ZodType) =>
+    z.union([item, failedCheck, failedCheck]).check(countErrors);
   if (def.type === 'array') return { element: counted(def.element) };
-  if (def.type === 'record')
-    return { keyType: counted(def.keyType), valueType: counted(def.valueType) };
-  return def.type === 'object' && def.catchall ? { catchall: counted(def.catchall) } : {};
+  if (def.type === 'record') {
+    const keyType = (def.keyType as z.ZodMiniType).check(countErrors);
+    return { keyType, valueType: counted(def.valueType) };
+  }
+  if (def.type !== 'object' || !def.catchall) return {};
+  const isPlain = ['never', 'unknown'].includes(def.catchall._zod.def.type);
+  return isPlain ? {} : { catchall: counted(def.catchall) };
 });
 
 function flattenAll(issues: readonly Issue[], path: Path, wording: ErrorWording): Finding[] {

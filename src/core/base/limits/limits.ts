@@ -551,11 +551,8 @@ export const limits = {
   ...autoscaleLimits,
   ...migrationLimits,
   ...quotaLimits,
-  /**
-   * Values in an input up to which all of its errors are found. In a larger one, validation stops
-   * at the first wrong type, or after this many errors. Protects memory and heartbeats.
-   */
-  fullyValidatedValues: 1_000,
+  /** Errors in a large input, beyond which only the first is reported. Protects memory. */
+  validationErrors: 1_000,
   /** Problems listed in one error. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;
