@@ -18,9 +18,9 @@ import {
   IDEMPOTENCY_CHECK,
   LIST,
 } from '../src/features/micro-clouds/core/protocol/constellations.ts';
-import { explore } from '../src/features/micro-clouds/core/protocol/explore.ts';
 import { formationProtocol } from '../src/features/micro-clouds/core/protocol/formation.ts';
 import { type Protocol, projections } from '../src/features/micro-clouds/core/protocol/protocol.ts';
+import { explore } from '../src/features/micro-clouds/core/protocol/testing/explore.ts';
 import { NODE_COMMANDS } from '../src/server/commands.ts';
 import { sequenceDiagram } from './protocol-diagram.ts';
 

@@ -60,3 +60,17 @@ test.each([
     expect(parse(listOf(withLargeKeys, 500))[0]).toEqual(withLargeKeys);
   }
 });
+
+test('the copy of a schema gives each value its own default', () => {
+  const labels = z._default(z.record(z.string(), z.string()), () => ({}));
+  const [first, second] =
+    parseBounded(tolerant(z.array(z.object({ labels }))), listOf({})).data ?? [];
+  expect(first).toEqual({ labels: {} });
+  expect(first?.labels).not.toBe(second?.labels);
+});
+
+test('a list in the place of a record is refused, and left as it is', () => {
+  const list = ['A=b'];
+  expect(tolerant(z.record(z.string(), z.string())).safeParse(list).success).toBe(false);
+  expect(list).toHaveLength(1);
+});

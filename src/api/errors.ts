@@ -1,6 +1,7 @@
 /** The format of all errors: `{error: {code, message, hint, details}}`. */
 import { CodedError, ERRORS, type ErrorCode, type ErrorDetail } from '../core/model/errors.ts';
 import type { RequestRefusal } from '../core/model/requests.ts';
+import { systemCode } from '../io/system-code.ts';
 import type { ErrorBody } from './schemas.ts';
 
 export function errorBody(error: CodedError): ErrorBody {
@@ -55,7 +56,7 @@ const FASTIFY: Readonly<
  */
 export function knownError(error: unknown): CodedError | null {
   if (error instanceof CodedError) return error;
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  const code = systemCode(error);
   const known = FASTIFY[code];
   if (known) return new CodedError(known.code, '', known.details);
   const isRefusal =

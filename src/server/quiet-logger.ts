@@ -1,4 +1,6 @@
 /** Limits the log lines about each subject, so that no hostile node or program fills the disk. */
+
+import { remember } from '../core/base/collections/remember.ts';
 import { TokenBucket } from '../core/base/token-bucket.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
@@ -26,13 +28,7 @@ export function quietLogger(logger: Logger, clock: Clock): Logger {
         lines: new TokenBucket({ burst: BURST, oneEachMs: 1_000, nowMs }),
         omitted: 0,
       };
-      // Moves the subject to the end, so that the least recent one is removed first.
-      subjects.delete(subject);
-      subjects.set(subject, entry);
-      for (const oldest of subjects.keys()) {
-        if (subjects.size <= SUBJECTS_MAX) break;
-        subjects.delete(oldest);
-      }
+      remember(subjects, subject, entry, SUBJECTS_MAX);
       if (!entry.lines.take(nowMs)) {
         entry.omitted++;
         return;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { FileBlobStore } from '../../src/features/artifacts/node/blob-store/blob-store.ts';
-import { MemoryBlobStore } from '../../src/features/artifacts/node/blob-store/memory-blob-store.ts';
+import { MemoryBlobStore } from '../../src/sim/memory/blob-store.ts';
 import { describeBlobStore } from './blob-store.ts';
 
 describeBlobStore('memory', async () => {

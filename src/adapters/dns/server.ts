@@ -6,15 +6,17 @@
  * network gets its own query back, marked as truncated, so that it retries over TCP, where the
  * source cannot be spoofed. That serves real resolvers and amplifies nothing.
  */
+
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import { shareConnections } from '../../async/share-connections.ts';
+import { remember } from '../../core/base/collections/remember.ts';
 import { machineOf } from '../../core/base/fair-limit.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { networkOf } from '../../core/base/networks.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { NetworkRates } from './network-rates.ts';
 import { emptyResponse } from './records.ts';
 import {
   type DnsQuery,
@@ -217,4 +219,29 @@ function listening(server: Server | UdpSocket, open: () => void): Promise<void> 
     });
     open();
   });
+}
+
+/** A rate limit per network. Only the most recently seen networks are tracked. */
+class NetworkRates {
+  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #groupOf: (address: string) => string | null;
+
+  /** `groupOf` maps an address to its group. Addresses in the same group share one limit. */
+  constructor(groupOf = networkOf) {
+    this.#groupOf = groupOf;
+  }
+
+  /** Whether the limit allows one more event from this address now. */
+  take(address: string, nowMs: number): boolean {
+    const network = this.#groupOf(address) ?? address;
+    const bucket =
+      this.#buckets.get(network) ??
+      new TokenBucket({
+        burst: limits.dnsQueriesPerNetwork,
+        oneEachMs: limits.dnsQueryPerNetworkMs,
+        nowMs,
+      });
+    remember(this.#buckets, network, bucket, limits.dnsNetworks);
+    return bucket.take(nowMs);
+  }
 }

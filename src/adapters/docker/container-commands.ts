@@ -5,6 +5,7 @@
  */
 import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
+import { systemCode } from '../../io/system-code.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -155,5 +156,5 @@ async function* readUntilClosed(connection: Duplex, signal: AbortSignal): AsyncG
 
 /** The engine resets the connection of a command that has not read all of its input. */
 function isReset(error: unknown): boolean {
-  return ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
+  return ['ECONNRESET', 'EPIPE'].includes(systemCode(error));
 }

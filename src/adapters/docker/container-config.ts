@@ -13,11 +13,15 @@ import type { ImagePullPolicy } from '../../core/model/spec/container.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
+import type { Device } from '../../ports/devices.ts';
 import type { SharedSubnet } from '../../ports/network-rules.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import {
   type BindMount,
+  DEVICE_GROUP,
+  type DevicePath,
+  devicePathsOf,
   mountsOf,
   tmpfsOf,
   type VolumeRequest,
@@ -35,7 +39,6 @@ import {
   wordsOf,
 } from '../shared/containers/container-settings.ts';
 import { hostAddressesOf } from '../shared/networks/network-members.ts';
-import { devicesOf } from './container-devices.ts';
 import { healthcheckOf } from './container-health.ts';
 import { configOptionsOf, hostOptionsOf, limitsOf, sorted } from './container-options.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
@@ -299,4 +302,33 @@ function bindings(
 
 export function describeLabels(labels: ContainerLabels): Pick<FoundInstance, 'endpoints' | 'note'> {
   return { endpoints: endpointsOf(labels), ...noteOf(labels) };
+}
+
+/**
+ * Returns the `HostConfig` fields for the devices in `paths` (the spec's `devices` field) and
+ * `reserved` (those the node chose for `resources.devices`), and for the additional `groups`. Empty
+ * if there are none, so that the container's fingerprint does not change.
+ */
+function devicesOf(
+  paths: readonly DevicePath[] | undefined,
+  reserved: readonly Device[] | undefined,
+  groups: readonly (string | number)[] = [],
+): object {
+  const GroupAdd = [...groups, ...(reserved ? [DEVICE_GROUP] : [])].map(String);
+  const membership = GroupAdd.length === 0 ? {} : { GroupAdd };
+  if (!paths && !reserved) return membership;
+  const DeviceIDs = (reserved ?? []).flatMap(({ nvidiaId }) => nvidiaId ?? []);
+  return {
+    Devices: devicePathsOf(paths, reserved).map(({ readOnly, source, target = source }) => ({
+      PathOnHost: source,
+      PathInContainer: target,
+      // As in Docker. `m` grants nothing without the capability MKNOD.
+      CgroupPermissions: readOnly ? 'r' : 'rwm',
+    })),
+    ...membership,
+    // Like `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
+    ...(DeviceIDs.length > 0 && {
+      DeviceRequests: [{ Driver: 'nvidia', DeviceIDs, Capabilities: [['gpu']] }],
+    }),
+  };
 }

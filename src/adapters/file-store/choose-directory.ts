@@ -5,6 +5,7 @@ import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { systemCode } from '../../io/system-code.ts';
 
 export interface DirectoryOptions {
   /** The value of `--data-dir`, if given. */
@@ -49,7 +50,7 @@ async function canWrite(directory: string): Promise<boolean> {
       await access(path, constants.W_OK);
       return true;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return false;
+      if (systemCode(error) !== 'ENOENT') return false;
     }
   }
   return false;

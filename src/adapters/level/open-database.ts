@@ -1,6 +1,7 @@
 /** Opens LevelDB with the options that suit a log, in a directory of its own. */
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { systemCode } from '../../io/system-code.ts';
 import { damagedLogs } from './damaged-log.ts';
 import { damagedTables } from './damaged-tables.ts';
 import { codedLevelError } from './level-errors.ts';
@@ -89,7 +90,7 @@ async function makeDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory, { mode: 0o700 });
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'EEXIST') return;
+    if (systemCode(error) === 'EEXIST') return;
     throw error;
   }
   // Sync the parent as well. Otherwise a power cut could remove the new directory, and acknowledged

@@ -2,22 +2,24 @@
  * Starts an instance's main process (its leader): prepares the folders, user and control groups,
  * then spawns it.
  */
+
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { must } from '../../core/base/assert.ts';
 import { type Endpoint, endpointOf } from '../../core/model/messages/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
+import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { Cgroups } from '../shared/linux/cgroup.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
-import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import type { InstanceFolders, NativeInstance } from '../shared/supervisor/instance.ts';
 import { execute, type ProcessScope, startFailure } from '../shared/supervisor/run.ts';
 import { instanceEnvironment } from './environment.ts';
 import { createExitFile } from './exit-file.ts';
 import { hostsFileOf, writeHostsFile } from './hosts-file.ts';
 import { provideArtifacts } from './instance-artifacts.ts';
-import { writeInstanceFiles } from './instance-files.ts';
-import { provideVolumes } from './instance-volumes.ts';
+import { linkInWorkFolder, writeInstanceFiles } from './instance-files.ts';
 import type { Launcher, RunAs } from './launcher.ts';
 import { chainTo } from './linux/exec-chain.ts';
 import { changeOwner, type Isolation, openFolderTo } from './linux/isolation.ts';
@@ -142,4 +144,17 @@ export class InstanceStarter {
 export function shareOutput(output: number, gid: number): void {
   fchownSync(output, process.getuid?.() ?? 0, gid);
   fchmodSync(output, 0o620);
+}
+
+/** Gives an instance its volumes: its user owns them, and its working folder has links to them. */
+async function provideVolumes(
+  volumes: readonly PlacedVolume[],
+  { work }: InstanceFolders,
+  { user, volumePath }: RunAs,
+): Promise<void> {
+  for (const { path, source } of volumes) {
+    await changeOwner(source, user);
+    if (user !== null) openFolderTo(dirname(source), user);
+    linkInWorkFolder(work, path, volumePath(source), user);
+  }
 }

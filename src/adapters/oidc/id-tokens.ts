@@ -7,6 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
+import { remember } from '../../core/base/collections/remember.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -40,10 +41,10 @@ export class IdTokens {
   async verify(token: string): Promise<void> {
     const key = keyOf(token);
     try {
-      remember(this.#users, key, await this.#read(token));
+      remember(this.#users, key, await this.#read(token), limits.oidcTokens);
     } catch (error) {
       this.#users.delete(key);
-      remember(this.#refusals, key, refusalOf(error));
+      remember(this.#refusals, key, refusalOf(error), limits.oidcTokens);
     }
   }
 
@@ -132,12 +133,4 @@ function loginRefusal(what: string): RequestRefusal {
 
 function keyOf(token: string): string {
   return createHash('sha256').update(token).digest('base64');
-}
-
-/** Evicts the least recently used entry when the map is full. */
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  map.delete(key);
-  map.set(key, value);
-  const [oldest] = map.keys();
-  if (oldest !== undefined && map.size > limits.oidcTokens) map.delete(oldest);
 }

@@ -19,6 +19,7 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
+import { remember } from '../../core/base/collections/remember.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { MemberList } from '../../core/swim/member-list.ts';
 import type { GossipKey } from '../../ports/datagram.ts';
@@ -124,7 +125,7 @@ export class DatagramSeal {
     };
     const opened = this.#decrypt(datagram, session.key);
     if (opened === null) return 'it is not sealed with the key of this cluster';
-    this.#remember(id, session);
+    remember(this.#sessions, id, session, limits.gossipSessions);
     if (!session.window.accept(datagram.readUIntBE(COUNT_AT, COUNT_BYTES))) return 'it is a replay';
     const nameEnd = NAME_AT + opened.readUInt8(NAME_AT - 1);
     const from = opened.toString('latin1', NAME_AT, nameEnd);
@@ -146,13 +147,6 @@ export class DatagramSeal {
     } catch {
       return null;
     }
-  }
-
-  #remember(id: string, session: Session): void {
-    this.#sessions.delete(id);
-    this.#sessions.set(id, session);
-    const [oldest = ''] = this.#sessions.keys();
-    if (this.#sessions.size > limits.gossipSessions) this.#sessions.delete(oldest);
   }
 }
 

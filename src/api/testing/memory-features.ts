@@ -9,7 +9,6 @@ import type { Problem } from '../../features/alerts/core/problems.ts';
 import type { BlobService } from '../../features/artifacts/api/components.ts';
 import { createArtifactApi } from '../../features/artifacts/api/index.ts';
 import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
-import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createCertificateApi } from '../../features/certificates/api/index.ts';
@@ -33,6 +32,7 @@ import { createAuthorityApi } from '../../services/authority/api/routes.ts';
 import { createEnrolmentApi } from '../../services/enrolment/api/routes.ts';
 import { createMoveApi } from '../../services/volume-moves/api/routes.ts';
 import { createRolloutApi } from '../../services/waves/api/routes.ts';
+import { MemoryBlobStore } from '../../sim/memory/blob-store.ts';
 import type { ApiFeature } from '../feature.ts';
 import type { MemoryBackend } from './memory-backend.ts';
 

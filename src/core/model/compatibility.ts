@@ -42,7 +42,8 @@ export const tolerant = createRewriter((def) => ({
  * record with three such keys would take 40 kB (ADR 0020).
  */
 const keepSparse = observe(({ value }) => {
-  if (typeof value !== 'object' || value === null || 2 ** 31 in value) return;
+  if (typeof value !== 'object' || value === null || Array.isArray(value) || 2 ** 31 in value)
+    return;
   for (const key in value) {
     // Numeric keys come first.
     if (key < ':' && Reflect.set(value, 2 ** 31, 0)) Reflect.deleteProperty(value, 2 ** 31);
@@ -72,8 +73,11 @@ export function createRewriter(change: (def: Definition) => object) {
     const parts = rewriteParts(def, rewrite);
     const copy = { ...def, ...parts };
     Object.assign(copy, change(copy));
-    const hasFreeKeys = def.type === 'record' || (def.type === 'object' && isLoose(def));
-    if (hasFreeKeys) copy.checks = [keepSparse, ...(copy.checks ?? [])];
+    // The getter returns a new object each time, which the caller may change.
+    if ('defaultValue' in def)
+      Object.defineProperty(copy, 'defaultValue', { get: () => def.defaultValue });
+    if (def.type === 'record' || (def.type === 'object' && isLoose(def)))
+      copy.checks = [keepSparse, ...(copy.checks ?? [])];
     // Copies cost start-up time and memory.
     const isSame = [...Object.keys(parts), 'checks'].every(
       (name) => Reflect.get(def, name) === Reflect.get(copy, name),

@@ -10,7 +10,6 @@ import { type BlobReference, writeFolder } from '../../core/model/spec/artifact.
 import type { InstanceHook } from '../../drivers/agent/instance-hooks.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import { BlobCache, type BlobSource } from '../../features/artifacts/node/blob-cache.ts';
-import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { listImageFiles } from '../../features/images/core/contents.ts';
 import type { DownloadedImage } from '../../features/images/core/downloaded-images.ts';
 import {
@@ -21,6 +20,7 @@ import {
 import { createImageHook } from '../../features/images/node/image-hook.ts';
 import { ParentImages } from '../../features/images/node/parent-images.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { MemoryBlobStore } from '../memory/blob-store.ts';
 import type { Box } from './box.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';

@@ -12,6 +12,7 @@ import { sleep } from '../../../async/sleep.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { readOrNull, readStat, signalProcess } from '../../shared/linux/proc.ts';
 import { descendantsOf } from '../../shared/linux/process-tree.ts';
@@ -74,7 +75,7 @@ function stopProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGSTOP');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
+    if (systemCode(error) === 'ESRCH') return;
     throw new CodedError('volume_failed', 'only root can freeze this service', [], error);
   }
 }

@@ -8,6 +8,7 @@ import { chmod, lstat, readdir, rm, stat } from 'node:fs/promises';
 import type { DeclaredVolume } from '../../../core/model/spec/volume.ts';
 import { fillFolder } from '../../../io/fill-folder.ts';
 import { hasFiles } from '../../../io/has-files.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import type { PlacedVolume } from '../../../ports/volume-folders.ts';
 
 export interface FillRequest {
@@ -58,6 +59,6 @@ async function removeDevices(folder: Buffer): Promise<void> {
 /** Returns a handler that rethrows all errors except those with these codes. */
 function ignore(...codes: readonly string[]): (error: unknown) => void {
   return (error) => {
-    if (!codes.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (!codes.includes(systemCode(error))) throw error;
   };
 }

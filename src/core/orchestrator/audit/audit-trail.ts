@@ -16,6 +16,7 @@
 import { namespaceOfSubject, relativeSubject } from '../../access/audit-subjects.ts';
 import { must } from '../../base/assert.ts';
 import { minBy } from '../../base/collections/min-by.ts';
+import { remember } from '../../base/collections/remember.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type {
   AuditFilter,
@@ -77,10 +78,7 @@ export class AuditTrail {
   /** Whether the record is new (audit/recorded-once). From now on, it is not. */
   admit({ number, process }: PendingAction['origin']): boolean {
     if (number <= (this.#origins.get(process) ?? 0)) return false;
-    this.#origins.delete(process);
-    this.#origins.set(process, number);
-    const [oldest = ''] = this.#origins.keys();
-    if (this.#origins.size > limits.auditChains) this.#origins.delete(oldest);
+    remember(this.#origins, process, number, limits.auditChains);
     return true;
   }
 

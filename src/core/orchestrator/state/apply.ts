@@ -22,6 +22,7 @@ import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
 import { applySiteVerdict } from '../../../services/waves/core/site-verdicts.ts';
 import { assert, must } from '../../base/assert.ts';
 import { isClockSet } from '../../base/clock-history.ts';
+import { remember } from '../../base/collections/remember.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
@@ -240,13 +241,7 @@ function answerOnce(
   const before = state.remembered.get(key);
   if (before) return before;
   const answer = run();
-  state.remembered.set(key, shorten(answer));
-  if (state.remembered.size > limits.rememberedRequests) {
-    for (const oldest of state.remembered.keys()) {
-      state.remembered.delete(oldest);
-      break;
-    }
-  }
+  remember(state.remembered, key, shorten(answer), limits.rememberedRequests);
   return answer;
 }
 

@@ -4,6 +4,7 @@
  * carry it to clusters. An instance counts as its service.
  */
 import { currentVersion } from '../../../services/rollouts/core/versions.ts';
+import { remember } from '../../base/collections/remember.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { DesiredMessage } from '../../model/messages/messages.ts';
 import { contextFromParent, type TraceContext } from '../../model/trace.ts';
@@ -135,12 +136,7 @@ export function contextBelow(
 }
 
 function open({ traces }: OrchestratorState, subject: string, trace: OpenTrace): void {
-  traces.delete(subject); // moves it to the end
-  traces.set(subject, trace);
-  for (const oldest of traces.keys()) {
-    if (traces.size <= limits.tracedSubjects) break;
-    traces.delete(oldest);
-  }
+  remember(traces, subject, trace, limits.tracedSubjects);
 }
 
 function keyOf(state: OrchestratorState, subject: string): string {

@@ -13,8 +13,8 @@ import {
 import { ADMIN, VIEWER } from '../../../api/testing/memory-backend.ts';
 import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import type { ChildKind } from '../../../core/model/messages/membership.ts';
+import { MemoryBlobStore } from '../../../sim/memory/blob-store.ts';
 import { BlobCache } from '../node/blob-cache.ts';
-import { MemoryBlobStore } from '../node/blob-store/memory-blob-store.ts';
 import { deltaModules } from '../node/deltas/delta-modules.ts';
 
 let rig: ApiRig;

@@ -5,11 +5,12 @@
  *    set again. So a client that sets it only at version N never overwrites a change that it has
  *    not seen.
  */
+
+import { remember } from '../../../core/base/collections/remember.ts';
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { matchesPattern, type ObjectValue, type ObjectView } from '../../../core/model/object.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 import { artifactLimits } from './limits.ts';
-import { remember } from './remember.ts';
 
 interface StoredObjects {
   readonly lastVersion: number;

@@ -6,10 +6,10 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type BlobReference, writeFolder } from '../../../core/model/spec/artifact.ts';
+import { MemoryBlobStore } from '../../../sim/memory/blob-store.ts';
 import { VirtualClock } from '../../../sim/memory/clock.ts';
 import type { artifactLimits } from '../core/limits.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
-import { MemoryBlobStore } from './blob-store/memory-blob-store.ts';
 import { FileUploadJournal } from './blob-store/upload-journal.ts';
 
 const ADMIN = { name: 'admin', maySkip: true };

@@ -9,6 +9,7 @@
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { must } from '../../../core/base/assert.ts';
+import { remember } from '../../../core/base/collections/remember.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
@@ -21,7 +22,6 @@ import {
 import { otherVersionsOf } from '../core/artifact-versions.ts';
 import type { DeltaRequest } from '../core/delta-request.ts';
 import { artifactLimits } from '../core/limits.ts';
-import { remember } from '../core/remember.ts';
 import type { BlobDraft } from '../ports/blob-store.ts';
 import { BlobFetch } from './blob-fetch.ts';
 import { BlobSpace, type BlobSpaceComponents, type CacheLimits } from './blob-space.ts';

@@ -6,6 +6,7 @@
  *    parent lacks, so a delta reveals nothing about it.
  */
 
+import { remember } from '../../../core/base/collections/remember.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ObjectView } from '../../../core/model/object.ts';
 import type { BlobReference, FolderFile } from '../../../core/model/spec/artifact.ts';
@@ -13,7 +14,6 @@ import { assignedBlobs, mayReadObject } from '../../../core/orchestrator/childre
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { ObjectTable } from '../core/object-table.ts';
-import { remember } from '../core/remember.ts';
 import type { KnownPackages } from './known-packages.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Chooses the stored blobs against which a machine asks for a delta (ADR 0034). */
 import { setImmediate } from 'node:timers/promises';
+import { remember } from '../../../core/base/collections/remember.ts';
 import type { BlobReference, FolderFile } from '../../../core/model/spec/artifact.ts';
 import { artifactLimits } from '../core/limits.ts';
-import { remember } from '../core/remember.ts';
 import { SimilarFiles } from '../core/similar-files.ts';
 
 /** A smaller blob is sent as it is, because the request costs about as much. */

@@ -2,9 +2,10 @@
  * The blobs that were recently sent to this machine or created on it. Unlike a download, such a
  * blob may have no other copy, and nothing names it until the whole upload has arrived.
  */
+
+import { remember } from '../../../core/base/collections/remember.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { artifactLimits } from '../core/limits.ts';
-import { remember } from '../core/remember.ts';
 
 /** Stores the hashes, because an upload resumes after a restart. Its methods never throw. */
 export interface UploadJournal {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { FileStore } from '../../../adapters/file-store/store.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import { type DownloadedImage, isSameImage, withDownloaded } from '../core/downloaded-images.ts';
 import type { ImageId } from '../core/image-table.ts';
 import type { ImageIndex } from './parent-images.ts';
@@ -54,7 +55,7 @@ export class FileImageIndex implements ImageIndex {
       // The parent can repeat what a damaged file has lost.
       return Array.isArray(stored) ? stored.filter((one) => one?.contents?.sha256 && one.name) : [];
     } catch (error) {
-      if (['ENOENT', 'EIO'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+      if (['ENOENT', 'EIO'].includes(systemCode(error))) return [];
       throw error;
     }
   }

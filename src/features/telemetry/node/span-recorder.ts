@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { RecordFile } from '../../../adapters/file-store/record-file.ts';
 import type { TracedRequest } from '../../../api/tracing.ts';
 import { LatestByOwner } from '../../../core/base/collections/latest-by-owner.ts';
+import { remember } from '../../../core/base/collections/remember.ts';
 import type { EventView } from '../../../core/model/views/views.ts';
 import type { OpenTrace, TraceHop } from '../../../core/orchestrator/state/open-traces.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -126,10 +127,7 @@ export class SpanRecorder {
 
   #historyOf(span: string): StepHistory {
     const history = this.#histories.get(span) ?? { count: 0, endsMs: new Map() };
-    this.#histories.delete(span);
-    this.#histories.set(span, history);
-    const [oldest = ''] = this.#histories.keys();
-    if (this.#histories.size > REMEMBERED_REQUESTS) this.#histories.delete(oldest);
+    remember(this.#histories, span, history, REMEMBERED_REQUESTS);
     return history;
   }
 

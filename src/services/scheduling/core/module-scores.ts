@@ -13,6 +13,7 @@
  */
 import { must } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
+import { remember } from '../../../core/base/collections/remember.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { TokenBucket } from '../../../core/base/token-bucket.ts';
 import type {
@@ -155,12 +156,13 @@ export class ModuleScores {
       this.#context.feed.capacityFreed();
       return;
     }
-    this.#answers.delete(asked.topic);
     const scores = answer.ok ? answer.value : null;
-    this.#answers.set(asked.topic, { ...asked, scores, atMs: nowMs });
-    const [oldest] = this.#answers.keys();
-    if (oldest !== undefined && this.#answers.size > limits.policyModuleResponses)
-      this.#answers.delete(oldest);
+    remember(
+      this.#answers,
+      asked.topic,
+      { ...asked, scores, atMs: nowMs },
+      limits.policyModuleResponses,
+    );
   }
 
   timePassed(): void {

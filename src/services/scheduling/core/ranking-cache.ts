@@ -6,6 +6,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { remember } from '../../../core/base/collections/remember.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
@@ -112,11 +113,7 @@ export class RankingCache {
       usedMs: 0,
     };
     ranked.usedMs = this.#nowMs;
-    this.#rankings.delete(text);
-    this.#rankings.set(text, ranked);
-    const [oldest] = this.#rankings.keys();
-    if (oldest !== undefined && this.#rankings.size > limits.placementRankings)
-      this.#rankings.delete(oldest);
+    remember(this.#rankings, text, ranked, limits.placementRankings);
     return ranked;
   }
 
@@ -126,10 +123,7 @@ export class RankingCache {
     if (demand.exclude.size === 0 && known?.changes === changes) return known.refusals;
     const refusals = refusalsOf(demand, [...this.#candidates.all()]);
     if (demand.exclude.size > 0) return refusals;
-    this.#refusals.set(key, { changes, refusals });
-    const [oldest] = this.#refusals.keys();
-    if (oldest !== undefined && this.#refusals.size > limits.placementRankings)
-      this.#refusals.delete(oldest);
+    remember(this.#refusals, key, { changes, refusals }, limits.placementRankings);
     return refusals;
   }
 }

@@ -5,6 +5,7 @@
  */
 import { call } from '../../../adapters/tls/call.ts';
 import { sleep } from '../../../async/sleep.ts';
+import { remember } from '../../../core/base/collections/remember.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
@@ -143,12 +144,12 @@ export class ServiceDirectories {
     const isWorse =
       found.isIncomplete && known && known.destinations.length > found.destinations.length;
     const directory = isWorse ? known : found;
-    this.#known.delete(service);
-    this.#known.set(service, { directory, readAtMs: this.#components.clock.elapsedMs() });
-    for (const oldest of this.#known.keys()) {
-      if (this.#known.size <= limits.services) break;
-      this.#known.delete(oldest);
-    }
+    remember(
+      this.#known,
+      service,
+      { directory, readAtMs: this.#components.clock.elapsedMs() },
+      limits.services,
+    );
     return directory;
   }
 

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../../core/model/errors.ts';
+import { systemCode } from '../../../../io/system-code.ts';
 
 const FULL = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
@@ -6,7 +7,7 @@ export function codedBlobError(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new CodedError(
-    FULL.includes(codeOf(error)) ? 'disk_full' : 'internal',
+    FULL.includes(systemCode(error)) ? 'disk_full' : 'internal',
     message,
     [],
     error,
@@ -14,9 +15,5 @@ export function codedBlobError(error: unknown): CodedError {
 }
 
 export function isMissing(error: unknown): boolean {
-  return codeOf(error) === 'ENOENT';
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
+  return systemCode(error) === 'ENOENT';
 }

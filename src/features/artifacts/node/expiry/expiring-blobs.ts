@@ -10,12 +10,12 @@ import { readdirSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { SerialQueue } from '../../../../async/serial-queue.ts';
+import { remember } from '../../../../core/base/collections/remember.ts';
 import { type BlobReference, HASH_PATTERN } from '../../../../core/model/spec/artifact.ts';
 import { replaceFile, syncFolder } from '../../../../io/replace-file.ts';
 import { systemCode } from '../../../../io/system-code.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { artifactLimits } from '../../core/limits.ts';
-import { remember } from '../../core/remember.ts';
 
 /** How long bytes that were uploaded again wait for the request that names them. */
 const HOLD_MS = 600_000;

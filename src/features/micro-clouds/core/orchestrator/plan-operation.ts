@@ -2,12 +2,16 @@
 
 import { isEqual } from '../../../../core/base/equal.ts';
 import { ok, type Result, refused } from '../../../../core/base/result.ts';
+import { labelsOfNode } from '../../../../core/model/selector.ts';
+import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { declaredChildNames } from '../../../../services/values/core/reserved-names.ts';
 import { memberNamed } from '../formation.ts';
 import {
   type CopiedCluster,
   isAtPath,
   listCopies,
+  plannedUnits,
   scaledPathOf,
   withCopies,
 } from '../kinds/scaling-policy/copies.ts';
@@ -18,6 +22,7 @@ import {
   planTopology,
   type TopologyToPlan,
 } from '../plan-topology.ts';
+import type { PoolMember } from '../pool-member.ts';
 import { clustersOf, type TopologySpec } from '../topology.ts';
 import { type FormationView, holdersIn } from './child-formations.ts';
 import type { OperationRecord } from './formation-records.ts';
@@ -25,8 +30,6 @@ import type { FormationStepOf } from './formation-steps.ts';
 import { Formations, type NodeHolder } from './formations.ts';
 import { whyCopyStays, whyNodesStay } from './kept-data.ts';
 import { clustersMovedTo } from './moved-clusters.ts';
-import { chooseCopyCounts, findTakenNames } from './plan-copies.ts';
-import { poolMembers } from './pool.ts';
 
 export interface PlanContext extends FormationView {
   /** Whether all nodes have connected to this leader, or have had enough time to do so. */
@@ -241,4 +244,66 @@ function canariesOf({ regions, strategy: { share = 1 } }: TopologySpec): Topolog
 
 function specOf(state: OrchestratorState, topology: string): TopologySpec {
   return state.resource('Topology', topology)?.spec as TopologySpec; // parsed when it was applied
+}
+
+/**
+ * The count for each path that has or gets copies. As with a node count, a user's change of the
+ * topology resets it only if no policy controls it any more.
+ */
+function chooseCopyCounts(
+  state: OrchestratorState,
+  present: readonly PlannedCluster[],
+  { action, scaled }: Pick<OperationRecord, 'action' | 'scaled'>,
+): ReadonlyMap<string, number> {
+  const isControlled = (path: string) =>
+    state
+      .resourcesOf('ScalingPolicy')
+      .map(({ spec }) => spec as ScalingPolicySpec) // parsed when it was applied
+      .some((policy) => policy.unit !== 'nodes' && scaledPathOf(policy) === path);
+  const counts = new Map<string, number>();
+  for (const path of new Set(present.flatMap(({ copyOf }) => copyOf ?? [])))
+    if (action === 'replace' || action === 'scale' || isControlled(path))
+      counts.set(path, plannedUnits(present, path).length);
+  if (scaled && scaled.unit !== 'nodes') counts.set(scaled.path, scaled.count);
+  return counts;
+}
+
+/** values/names-need-tokens: a new copy must not get the values and secrets of a declared site. */
+function findTakenNames(
+  { state }: FormationView,
+  present: readonly PlannedCluster[],
+  planned: readonly PlannedCluster[],
+): string[] {
+  const declared = declaredChildNames(state);
+  return planned
+    .filter(({ copyOf, name }) => copyOf && declared.has(name))
+    .filter(({ name }) => !present.some((one) => one.name === name))
+    .map(({ name }) => `${name} is the name of a declared site`);
+}
+
+/** Lists the nodes of the pool. `taken` holds the nodes that the current decision is reserving. */
+function poolMembers({
+  observations,
+  state,
+  taken,
+}: FormationView & { readonly taken?: ReadonlyMap<string, NodeHolder> | undefined }): PoolMember[] {
+  return [...state.children.values()].flatMap((member) => {
+    const { record } = member;
+    if (!record.isFree) return [];
+    const { name, publicKeyFingerprint } = record;
+    const link = observations.children.get(name);
+    const summary = link ? summaryOf(member, link) : null;
+    const holder = taken?.get(name) ?? state.part(Formations).holderOf(name);
+    return [
+      {
+        name,
+        publicKeyFingerprint,
+        position: summary?.groups[0]?.position,
+        labels: summary && labelsOfNode(summary),
+        cluster: holder?.cluster ?? null,
+        topology: holder?.topology ?? null,
+        isConnected: observations.hasSession(name),
+      },
+    ];
+  });
 }

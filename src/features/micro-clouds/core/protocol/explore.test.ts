@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { clusterFormation, HEALTH_CHECK, IDEMPOTENCY_CHECK, LIST } from './constellations.ts';
-import { explore } from './explore.ts';
 import { formationProtocol } from './formation.ts';
 import { attempt, choice, loop, type Protocol, projections } from './protocol.ts';
+import { explore } from './testing/explore.ts';
 
 test.each<[string, Protocol, number]>([
   ['G1', HEALTH_CHECK, 11],

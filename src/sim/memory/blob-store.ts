@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { CodedError } from '../../../../core/model/errors.ts';
-import type { Clock } from '../../../../ports/clock.ts';
-import type { StoredBlob } from '../../core/eviction.ts';
-import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { StoredBlob } from '../../features/artifacts/core/eviction.ts';
+import type { BlobDraft, BlobStore } from '../../features/artifacts/ports/blob-store.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 interface MemoryBlob {
   readonly hash: string;

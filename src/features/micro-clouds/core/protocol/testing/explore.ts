@@ -3,9 +3,9 @@
  *  - Safety: each message reaches a participant that expects it, and none is left at the end.
  *  - Progress: the session can reach its end from every state.
  */
-import { assert } from '../../../../core/base/assert.ts';
-import { type Protocol, partsOf } from './protocol.ts';
-import { nextEvents, openSession, type Session, type SessionEvent } from './session.ts';
+import { assert } from '../../../../../core/base/assert.ts';
+import { type Protocol, partsOf } from '../protocol.ts';
+import { nextEvents, openSession, type Session, type SessionEvent } from '../session.ts';
 
 /**
  * The maximum number of messages in flight. Exceeding it means that a participant sends without
