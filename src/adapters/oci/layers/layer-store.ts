@@ -31,6 +31,7 @@ import { freeBytesOf } from '../../../core/base/free-space.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { TAR_END } from '../../../formats/tar.ts';
+import { verifiedChunks } from '../../../formats/verified-chunks.ts';
 import { replaceFileSync, syncFolder } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import type { ImageFile, LocalImage } from '../../../ports/local-image.ts';
@@ -251,13 +252,8 @@ async function* verified(
   chunks: AsyncIterable<Uint8Array>,
   sha256: string,
 ): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (hash.digest('hex') !== sha256)
-    throw new CodedError('runtime_failed', `the layer sha256:${sha256} does not match its hash`);
+  const message = `the layer sha256:${sha256} does not match its hash`;
+  yield* verifiedChunks(chunks, sha256, () => new CodedError('runtime_failed', message));
   // Some builders omit the end marker, which Docker accepts.
   yield TAR_END;
 }

@@ -1,6 +1,5 @@
 /** Streams a backup of a running orchestrator. */
 
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
@@ -11,6 +10,7 @@ import { jsonTexts } from '../../../core/base/json-texts.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { verifiedChunks } from '../../../formats/verified-chunks.ts';
 import { readTogether } from '../../../server/documents.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { namedBlobs, usedBlobs } from '../../artifacts/core/used-blobs.ts';
@@ -66,7 +66,10 @@ export async function prepareBackup(
     yield entryOf(MANIFEST_FILE, Buffer.from(JSON.stringify(manifest)));
     yield entryOf(STATE_FILE, await promisify(gzip)(snapshot));
     for (const [sha256, bytes] of sizes) {
-      const content = verify(sha256, await blobs.read({ sha256, bytes, folder: false }, 0));
+      // A blob that was damaged on disk must fail the backup, not the restore.
+      const damaged = () => new CodedError('artifact_damaged', `blob ${sha256}`);
+      const chunks = await blobs.read({ sha256, bytes, folder: false }, 0);
+      const content = verifiedChunks(chunks, sha256, damaged);
       yield { path: `blobs/${sha256}`, bytes, content };
     }
   }
@@ -91,16 +94,6 @@ function essentialsOf(state: OrchestratorState): unknown[] {
 export function abridge(images: readonly string[]): string[] {
   const more = images.length - recoveryLimits.namedMissingImages;
   return more > 0 ? [...images.slice(0, -more), `and ${more} more`] : [...images];
-}
-
-/** A blob that was damaged on disk must fail the backup, not the restore. */
-async function* verify(sha256: string, chunks: AsyncIterable<Uint8Array>) {
-  const hash = createHash('sha256');
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (hash.digest('hex') !== sha256) throw new CodedError('artifact_damaged', `blob ${sha256}`);
 }
 
 /** The sizes of the blobs by hash. Blobs of the parent's services can be downloaded again. */

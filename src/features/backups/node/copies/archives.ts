@@ -1,7 +1,7 @@
 /** Keeps the backups of orchestrators in the store. Each is one opaque, already encrypted file. */
-import { createHash } from 'node:crypto';
 import { abortAfter } from '../../../../async/sleep.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
+import { verifiedChunks } from '../../../../formats/verified-chunks.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { ARCHIVE_FILE, ARCHIVES } from '../../core/copies/layout.ts';
 import { copyLimits } from '../../core/copies/limits.ts';
@@ -60,20 +60,8 @@ export function createArchives(
       });
       const file = found.files.find(({ path }) => path === ARCHIVE_FILE);
       if (!file) throw new CodedError('snapshot_damaged', name);
-      return verified(transfer.read(found, file, 0), file.sha256, name);
+      const damaged = () => new CodedError('snapshot_damaged', name);
+      return verifiedChunks(transfer.read(found, file, 0), file.sha256, damaged);
     },
   };
-}
-
-async function* verified(
-  chunks: AsyncIterable<Uint8Array>,
-  sha256: string,
-  name: string,
-): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (hash.digest('hex') !== sha256) throw new CodedError('snapshot_damaged', name);
 }
