@@ -8,6 +8,7 @@
 import * as z from 'zod/mini';
 import { limits } from '../base/limits/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
+import { createRewriter, observe } from './compatibility.ts';
 import type { ErrorDetail } from './errors.ts';
 
 type Issue = z.core.$ZodIssue;
@@ -28,26 +29,71 @@ export function validate<S extends z.core.$ZodType>(
   value: unknown,
 ): Result<z.output<S>, readonly Finding[]> {
   const wording = new ErrorWording();
-  const parsed = parse(schema, value, { error: wording.message });
+  const parsed = parseBounded(schema, value, { error: wording.message });
   if (parsed.success) return ok(parsed.data);
   return refused(flattenAll(parsed.error.issues, [], wording));
 }
 
-function parse<S extends z.core.$ZodType>(
+/**
+ * Like `safeParse`, for input from a user or from another machine. zod collects every error, so a
+ * megabyte of empty objects would take a gigabyte to validate (ADR 0020). The errors of a large
+ * input are therefore counted before they are collected.
+ */
+export function parseBounded<S extends z.core.$ZodType>(
   schema: S,
   value: unknown,
-  options: z.core.ParseContext<z.core.$ZodIssue>,
-) {
-  try {
-    return z.safeParse(schema, value, options);
-  } catch (error) {
-    // zod overflows the stack at a few hundred thousand issues. In that case, retry with
-    // `abortEarly`, which stops at the first one.
-    if (!(error instanceof RangeError)) throw error;
-    const firstIssue = { ...options, abortEarly: true };
-    return z.safeParse(schema, value, firstIssue);
+  options?: z.core.ParseContext<Issue>,
+): z.core.util.SafeParseResult<z.output<S>> {
+  if (!isLarge(value)) return z.safeParse(schema, value, options);
+  // `abortEarly` stops at the first wrong type, but neither in a record nor after a failed check.
+  const early = { ...options, abortEarly: true };
+  for (const attempt of [options, early]) {
+    // A check may validate a part of its value.
+    const outerErrors = errors;
+    errors = 0;
+    try {
+      const result = z.safeParse(withErrorLimit(schema), value, attempt);
+      return result.success ? result : z.safeParse(schema, value, attempt);
+    } catch (error) {
+      if (errors <= limits.validationErrors) throw error;
+    } finally {
+      errors = outerErrors;
+    }
   }
+  return z.safeParse(z.never('has too many errors'), value);
 }
+
+function isLarge(value: unknown): boolean {
+  const values = [value];
+  for (const one of values)
+    if (typeof one === 'object' && one !== null && !ArrayBuffer.isView(one))
+      for (const part of Array.isArray(one) ? one : Object.values(one))
+        if (values.push(part) > limits.validationErrors) return true;
+  return false;
+}
+
+let errors = 0;
+
+const countErrors = observe(({ issues }) => {
+  errors += issues.length;
+  if (errors > limits.validationErrors) throw new RangeError('too many errors');
+});
+
+const failedCheck = z.unknown().check(z.refine(() => false, { abort: true }));
+
+const withErrorLimit = createRewriter((def) => {
+  // No check runs after a failed length, unless a union of several such failures hides it.
+  const counted = (item: z.core.$ZodType) =>
+    z.union([item, failedCheck, failedCheck]).check(countErrors);
+  if (def.type === 'array') return { element: counted(def.element) };
+  if (def.type === 'record') {
+    const keyType = (def.keyType as z.ZodMiniType).check(countErrors);
+    return { keyType, valueType: counted(def.valueType) };
+  }
+  if (def.type !== 'object' || !def.catchall) return {};
+  const isPlain = ['never', 'unknown'].includes(def.catchall._zod.def.type);
+  return isPlain ? {} : { catchall: counted(def.catchall) };
+});
 
 function flattenAll(issues: readonly Issue[], path: Path, wording: ErrorWording): Finding[] {
   const some = issues.slice(0, limits.errorDetails);

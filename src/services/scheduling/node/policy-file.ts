@@ -7,11 +7,13 @@ import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
 import { ioErrorCode } from '../../../adapters/shared/linux/io-errors.ts';
 import type { LimitedProcess } from '../../../adapters/shared/linux/limited-process.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { toPrintableLine } from '../../../core/model/messages/unprintable.ts';
 import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
+import { parseBounded } from '../../../core/model/validation.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { type PolicyProcessComponents, startPolicyProcess } from './policy-process.ts';
 
@@ -35,7 +37,7 @@ export class PolicyFile implements PolicyModule {
   #source = '';
   #cancelEnd: (() => void) | null = null;
   /** Resolves when all earlier queries have completed. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isStopped = false;
 
   constructor(components: PolicyProcessComponents, path: string) {
@@ -44,7 +46,7 @@ export class PolicyFile implements PolicyModule {
   }
 
   ask(question: PolicyQuery): Promise<PolicyResponse> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const loaded = await this.#loaded();
       const reply = loaded.ok ? await request(loaded.value, question) : loaded;
       if (!reply.ok) return refused({ problem: reply.error, isDown: true });
@@ -55,19 +57,13 @@ export class PolicyFile implements PolicyModule {
 
   /** Loads the module. Returns the reason if that fails, and null otherwise. */
   async load(): Promise<string | null> {
-    const loaded = await this.#inTurn(() => this.#loaded());
+    const loaded = await this.#queue.run(() => this.#loaded());
     return loaded.ok ? null : loaded.error;
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#endProcess();
-  }
-
-  #inTurn<T>(work: () => Promise<T> | T): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done;
-    return done;
   }
 
   /** A process that runs the current contents of the file. */
@@ -99,7 +95,7 @@ export class PolicyFile implements PolicyModule {
     }
     this.#process = started;
     this.#cancelEnd = this.#components.clock.startTimer(PROCESS_LIFETIME_MS, () => {
-      void this.#inTurn(() => started.end('was stopped'));
+      void this.#queue.run(async () => started.end('was stopped'));
     });
     const reply = await started.started();
     return reply.ok ? ok(started) : reply;
@@ -127,7 +123,7 @@ async function readSource(path: string): Promise<Result<string, string>> {
 async function request(to: LimitedProcess, value: unknown): Promise<Result<ModuleReply, string>> {
   const line = await to.request(value);
   if (!line.ok) return line;
-  const reply = replySchema.safeParse(parseJson(line.value));
+  const reply = parseBounded(replySchema, parseJson(line.value));
   if (reply.success) return ok(reply.data);
   const problem = 'wrote to the file descriptor reserved for its results';
   to.end(problem);

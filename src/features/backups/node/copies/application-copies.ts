@@ -2,8 +2,10 @@
  * The records and files that a store has of one application at one site (core/copies/layout.ts).
  */
 import * as z from 'zod/mini';
+import { mapInLanes } from '../../../../async/map-in-lanes.ts';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import { extensible } from '../../../../core/model/compatibility.ts';
+import { parseBounded } from '../../../../core/model/validation.ts';
 import {
   folderOfSite,
   inPhases,
@@ -21,7 +23,7 @@ import {
 } from '../../core/copies/messages.ts';
 import { REPOSITORY_FILE } from '../../core/snapshot.ts';
 import type { BackupStorage, StorageEntry } from '../../ports/copies/backup-storage.ts';
-import { collect, hashChunks, hashOf, mapInLanes } from './files.ts';
+import { collect, hashChunks, hashOf } from './files.ts';
 import { decodeFileList } from './frames.ts';
 
 const READ_LANES = 8;
@@ -73,7 +75,7 @@ export class ApplicationCopies {
     const text = (await collect(chunks, copyLimits.copyRecordBytes)).toString();
     const { data } = envelopeSchema.safeParse(parseJson(text));
     if (!data || hashOf(JSON.stringify(data.record)) !== data.sha256) return 'damaged';
-    return extensible(copyRecordSchema).safeParse(data.record).data ?? 'damaged';
+    return parseBounded(extensible(copyRecordSchema), data.record).data ?? 'damaged';
   }
 
   /** Returns the intact records in the order of their arrival, and the ids of the others. */
