@@ -6,7 +6,7 @@
  */
 import { isCalled } from './cli/called-command.ts';
 import { loadScript } from './io/load-script.ts';
-import { NODE_COMMANDS } from './server/commands.ts';
+import { NODE_COMMANDS, runInsteadOfNode } from './server/commands.ts';
 import type * as Start from './start.ts';
 
 declare const TENDRIL_VERSION: string;
@@ -21,6 +21,8 @@ const EXIT_GRACE_MS = 1_000;
 process.on('SIGUSR1', () => undefined);
 
 const words = process.argv.slice(2);
+const exitCode = await runInsteadOfNode(words, TENDRIL_VERSION);
+if (exitCode !== null) process.exit(exitCode);
 const isNodeCommand = NODE_COMMANDS.some((command) => isCalled(command, words));
 const { start } = isNodeCommand
   ? await import('./start.ts')

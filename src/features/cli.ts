@@ -21,6 +21,7 @@ import { gitCli } from './git/cli/feature.ts';
 import { imageCli } from './images/cli/feature.ts';
 import type { TokenToInstall } from './install/cli/install-command.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
+import { pairCli } from './pairs/cli/feature.ts';
 import { planCli } from './plans/cli/feature.ts';
 import { rebootCli } from './reboots/cli/feature.ts';
 import { recoveryCli } from './recovery/cli/feature.ts';
@@ -36,6 +37,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   backupCli,
   debugCli,
   rebootCli,
+  pairCli,
   microCloudCli,
   siteCli,
   applicationCli,

@@ -11,6 +11,7 @@ import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
 import { imagesOnNode } from './images/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
+import { pairsOnNode } from './pairs/node/agent.ts';
 import { rebootsOnNode } from './reboots/node/agent.ts';
 import { recoveryOnNode } from './recovery/node/keeper.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';
@@ -26,6 +27,7 @@ export const NODE_FEATURES: readonly NodeFeature[] = [
   tasksOnNode,
   upgradesOnNode,
   backupsOnNode,
+  pairsOnNode,
   rebootsOnNode,
   recoveryOnNode,
 ];

@@ -20,6 +20,7 @@ import { gitOnReplica } from './git/node/replica.ts';
 import { imagesOnReplica } from './images/node/replica.ts';
 import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
+import { pairsOnReplica } from './pairs/node/replica.ts';
 import { plansOnReplica } from './plans/node/replica.ts';
 import { rebootsOnReplica } from './reboots/node/replica.ts';
 import { recoveryOnReplica } from './recovery/node/replica.ts';
@@ -44,6 +45,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   telemetryOnReplica,
   upgradesOnReplica,
   rebootsOnReplica,
+  pairsOnReplica,
   plansOnReplica,
   installOnReplica,
   recoveryOnReplica,

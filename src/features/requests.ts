@@ -17,6 +17,7 @@ import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.t
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';
+import { PAIR_REQUESTS, type PairRequest } from './pairs/core/witness.ts';
 import { RECOVERY_REQUESTS, type RecoveryRequest } from './recovery/core/requests.ts';
 import type { TaskRequest } from './tasks/core/orchestrator/requests.ts';
 import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
@@ -29,6 +30,7 @@ export type FeatureRequest =
   | ImageTableRequest
   | MicroCloudRequest
   | ObjectRequest
+  | PairRequest
   | PutInstallPackage
   | RecordGitSync
   | RecoveryRequest
@@ -46,6 +48,7 @@ export const FEATURE_REQUESTS = {
   ...MICRO_CLOUD_REQUESTS,
   ...INSTALL_REQUESTS,
   ...OBJECT_REQUESTS,
+  ...PAIR_REQUESTS,
   ...RECOVERY_REQUESTS,
   ...ROLLOUT_REQUESTS,
   ...TASK_REQUESTS,

@@ -23,6 +23,7 @@ import { imageQueries } from './images/core/queries.ts';
 import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
+import { PairTable, pairQueries } from './pairs/core/witness.ts';
 import { recoveryQueries } from './recovery/core/queries.ts';
 import { RecoveryState } from './recovery/core/state.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
@@ -45,6 +46,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   links: InheritedLinks,
   maintenance: MaintenanceState,
   objects: ObjectTable,
+  pairs: PairTable,
   recovery: RecoveryState,
   rollouts: RolloutTable,
   tasks: TaskQueue,
@@ -60,6 +62,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   gitQueries,
   imageQueries,
   installQueries,
+  pairQueries,
   recoveryQueries,
   releaseQueries,
   taskQueries,

@@ -7,6 +7,7 @@ import type { UpFeature } from '../server/up/up-feature.ts';
 import { debugInProcess } from './debug/node/up.ts';
 import { installInProcess } from './install/node/up.ts';
 import { microCloudsInProcess } from './micro-clouds/node/up.ts';
+import { pairsInProcess } from './pairs/node/up.ts';
 import { recoveryInProcess } from './recovery/node/up.ts';
 import { upgradesInProcess } from './upgrades/node/up.ts';
 
@@ -14,6 +15,7 @@ export const UP_FEATURES: readonly UpFeature[] = [
   debugInProcess,
   installInProcess,
   microCloudsInProcess,
+  pairsInProcess,
   recoveryInProcess,
   upgradesInProcess,
 ];

@@ -31,3 +31,15 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
     load: () => import('./orchestrator/authority-command.ts'),
   },
 ];
+
+/** Resolves to an exit code if a feature has run `tendril up` in its own way, and else to null. */
+export async function runInsteadOfNode(
+  words: readonly string[],
+  software: string,
+): Promise<number | null> {
+  for (const feature of words[0] === 'up' ? UP_FEATURES : []) {
+    const exitCode = (await feature.runInstead?.(words, software)) ?? null;
+    if (exitCode !== null) return exitCode;
+  }
+  return null;
+}

@@ -17,6 +17,7 @@ import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
+import { PAIR_VARIABLE } from '../core/model/sites/pair-variable.ts';
 import { ParentSearch } from '../drivers/address-search.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -27,7 +28,7 @@ import {
   type OwnMachine,
   readMachineHeaders,
 } from '../services/enrolment/node/own-machine.ts';
-import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
+import { KeepaliveSearch, PAIRED_KEEPALIVE_MS } from '../services/links/core/keepalive.ts';
 import {
   completeWrites,
   readParentUrls,
@@ -285,7 +286,7 @@ export async function openMembership(
   const identity: MemberIdentity = new MemberIdentity({ ...components, atParent }, stored, init);
   const learnParentUrls = createUrlLearner(components, replicas);
   const { broker } = parent;
-  const keepalive = new KeepaliveSearch();
+  const keepalive = new KeepaliveSearch(PAIR_VARIABLE in process.env ? PAIRED_KEEPALIVE_MS : undefined);
   const createUplink = () =>
     new MqttUplink(
       { clock, warn: (message, details) => logger.warn(details, message) },

@@ -198,7 +198,9 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // The review after a restore compares what the sites export.
   recovery: ['artifacts', 'backups', 'telemetry'],
   tasks: ['artifacts'],
-  upgrades: ['artifacts', 'recovery'],
+  // The standby of a pair reboots and upgrades first.
+  reboots: ['pairs'],
+  upgrades: ['artifacts', 'pairs', 'recovery'],
 };
 
 /** Packages that the core of one feature may use. They must be as pure as the core itself. */

@@ -3,7 +3,7 @@
  * change time, and no copying tool can preserve it. One marker file is therefore never modified,
  * and a second file records the marker's change time. A snapshot of the whole disk is not detected.
  */
-import { stat } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readWhole, writeWhole } from './files.ts';
 
@@ -26,6 +26,11 @@ export async function onceForEachCopy(
   }
   await writeWhole(directory, MARKER, new Uint8Array());
   await writeWhole(directory, RECORD, Buffer.from(await changeTimeOfMarker(directory)));
+}
+
+/** For a copy that replaces its original at once, and has therefore lost nothing. */
+export function forgetOrigin(directory: string): Promise<void> {
+  return rm(join(directory, RECORD), { force: true });
 }
 
 /** Returns the marker file's change time, or '' if the file is missing. */

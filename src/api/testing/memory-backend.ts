@@ -411,6 +411,10 @@ export class MemoryBackend implements Backend {
       case 'referMachine':
       case 'claimSerial':
       case 'recordMachine':
+      case 'registerPair':
+      case 'grantPair':
+      case 'forceTakeover':
+      case 'recordPair':
       case 'configureBackup':
       case 'downloadBackup':
       case 'recordBackupRun':

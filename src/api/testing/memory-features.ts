@@ -18,6 +18,7 @@ import { createImageApi, type ImageBackend } from '../../features/images/api/rou
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createPlanApi } from '../../features/plans/api/index.ts';
+import { createPairApi } from '../../features/pairs/api/routes.ts';
 import { createRebootApi } from '../../features/reboots/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
@@ -82,6 +83,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
+    createPairApi({ register: fail, decide: async () => 'none' }, fail),
     createPlanApi(async () => ({
       plan: async ({ requests }) => ({
         results: requests.map(() => ({ ok: true, value: { name: '', effect: 'changed' } })),

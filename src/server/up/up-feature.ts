@@ -12,6 +12,11 @@ export interface UpFeature<Service = unknown> {
   /** Commands that need adapters, and therefore cannot be in `src/features/cli.ts`. */
   readonly commands?: readonly CommandEntry[];
   /**
+   * Runs `tendril up` as something other than a node, before any code of a node is loaded.
+   * Resolves to the exit code, or to null if this process should be a node.
+   */
+  runInstead?(words: readonly string[], software: string): Promise<number | null>;
+  /**
    * Runs the node in place of a plain worker or orchestrator. Returns null if the node's profile is
    * not one for this feature.
    */

@@ -114,13 +114,15 @@ function addJoinFlags(command: Command): void {
       '--enrol <URL>',
       'wait at this orchestrator for approval; needs a token (see docs/how-to/enrolment.md)',
     )
+    .option('--pair', 'become the second box of a site; needs a token (see docs/how-to/pairs.md)')
+    .option('--pair-device <PATH>', 'with --pair: an empty partition for the mirror (default: a file)')
     .option(
       '--serial-from <FILE>',
       "file with the machine's serial number (default: the firmware's)",
     )
     .option(
       '--token-file <FILE>',
-      'file with the token for --join, --parent or --enrol; or TENDRIL_TOKEN, or --token (visible in `ps`)',
+      'file with the token for --join, --parent, --enrol or --pair; or TENDRIL_TOKEN, or --token (visible in `ps`)',
     )
     .option('--no-worker', 'run no services on this node');
 }

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildPackage } from '../../rig/packages.ts';
 import { SystemdBox } from '../../rig/systemd-box.ts';
-import { installDebian } from '../../rig/systemd-container.ts';
+import { installDebian } from '../../rig/debian-system.ts';
 import { VolatileDisk } from '../../rig/volatile-disk.ts';
 import { BROKER_LABEL, dockerDataRootOf } from './chain.ts';
 import type { Journey } from './journey.ts';

@@ -4,6 +4,16 @@ export const containerLimits = {
   containerStartMs: 60_000,
   /** How long a machine's shutdown waits for containers. Protects it from a long `stopGrace`. */
   containerShutdownMs: 600_000,
+  /**
+   * The total `stopGrace` that a reboot waits for. Protects the stopped services from one that
+   * ignores its stop signal.
+   */
+  rebootGraceMs: 300_000,
+  /**
+   * Time that a node waits for its instances to stop before a reboot, beyond their `stopGrace`.
+   * Protects the reboot from a hung runtime.
+   */
+  rebootStopMarginMs: 30_000,
   /** What a node reads of an image's configuration, users or groups. Protects its memory. */
   imageSettingsBytes: 2 * 1024 * 1024,
   /** The lines that a node reads of an image's users or groups. Protects its CPU. */

@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { siteLimits } from '../sites/limits.ts';
-import { printableString } from '../sites/overview.ts';
+import { printableString } from '../sites/printable-string.ts';
 import { sitePathSchema } from '../sites/site-path.ts';
 import { rolloutSiteViewSchema } from './view-schema.ts';
 

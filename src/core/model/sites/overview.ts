@@ -2,18 +2,13 @@
 
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../../base/ids.ts';
-import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { maxItems } from '../../base/length-checks.ts';
 import { fullNameSchema } from '../names.ts';
 import { updateHoldSchema } from '../rollouts/maintenance.ts';
 import { nameSchema } from '../spec/service.ts';
 import { siteLimits } from './limits.ts';
-
-/** Users read these strings in terminals, where control characters could overwrite other output. */
-export function printableString(maxLength: number) {
-  return boundedString(maxLength).check(
-    z.regex(/^\P{Cc}*$/u, 'must not contain control characters'),
-  );
-}
+import { pairStatusSchema } from './pair.ts';
+import { printableString } from './printable-string.ts';
 
 const count = z.int().check(z.minimum(0));
 const reason = printableString(siteLimits.reasonLength);
@@ -72,6 +67,8 @@ export const overviewSchema = z.strictObject({
       .array(z.strictObject({ name: nameSchema, key: printableString(16), isRevoked: z.boolean() }))
       .check(maxItems(siteLimits.listedEndedSites)),
   ),
+  /** Only for a site that runs on a pair of boxes. */
+  pair: z.optional(pairStatusSchema),
 });
 export type SiteOverview = z.output<typeof overviewSchema>;
 

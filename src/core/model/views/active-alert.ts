@@ -19,6 +19,7 @@ export const ALERT_TYPES = [
   'OrchestratorBackupFailed',
   'GitSyncFailed',
   'CertificateFailed', // not issued, or not renewed in time
+  'SiteUnmirrored', // its pair would not survive the active box
   'SiteContested',
   'SiteCloned',
   'NodeCloned',

@@ -9,6 +9,7 @@ import type { MemberRequest } from '../../model/application-requests.ts';
 import type { HttpChallenge } from '../../model/messages/publication.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
+import type { PairStatus } from '../../model/sites/pair.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { ActiveAlert } from '../../model/views/active-alert.ts';
@@ -70,6 +71,8 @@ export interface StateQueries {
   failedCertificates?(state: OrchestratorState, nowMs: number): readonly FailedCertificate[];
   /** The sites whose serial number a second machine has presented. */
   contestedSites?(state: OrchestratorState): readonly { name: string; reason: string }[];
+  /** The state of the pair of boxes on which this site runs. */
+  pair?(state: OrchestratorState): PairStatus | undefined;
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
   /** All alerts that are firing, including those that sites have reported. */

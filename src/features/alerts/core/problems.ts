@@ -81,6 +81,7 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
     severity: 'critical',
     predicate: 'is claimed by a second machine',
   },
+  SiteUnmirrored: { ...machine, kind: 'site', severity: 'warning', predicate: 'has no standby' },
   SiteCloned: { ...cloned, kind: 'site' },
   NodeCloned: { ...cloned, kind: 'node' },
   SiteMoved: { ...moved, kind: 'site' },

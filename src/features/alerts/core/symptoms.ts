@@ -8,6 +8,7 @@
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { parentKey } from '../../../core/base/parent-key.ts';
 import { findFault, problemsIn } from '../../../core/model/conditions.ts';
+import { describePairProblem } from '../../../core/model/sites/pair.ts';
 import { joinSitePath } from '../../../core/model/sites/site-path.ts';
 import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
 import { trafficOfMonth, warnOfBudget } from '../../../core/model/views/link-traffic.ts';
@@ -126,6 +127,7 @@ export class SymptomFinder {
             ...findAtLink(child, views),
             ...findAtMachines(child),
             ...findReported(name, views),
+            ...findAtPairs(name, views),
           ]
         : [];
       if (found.length === 0) this.#children.delete(name);
@@ -296,6 +298,19 @@ function findReported(child: string, { local, state }: ViewContext): Symptom[] {
         delayMs: GROUP_MS,
       };
     });
+  });
+}
+
+/** An offline site has its own alert, and its last report of the pair may be outdated. */
+function findAtPairs(child: string, { local }: ViewContext): Symptom[] {
+  return [...local(SiteIndex).statusesOf(child)].flatMap(([below, { contact, overview }]) => {
+    const { pair } = overview;
+    const reason = pair && describePairProblem(pair);
+    if (!pair || !reason) return [];
+    const [name, level] = [joinSitePath(child, below), below === '' ? 0 : BELOW];
+    const source = level === 0 ? OWN_SOURCE : name;
+    const delayMs = contact === 'online' ? OFFLINE_MS : Infinity;
+    return { type: 'SiteUnmirrored', name, level, source, reason, delayMs, sinceMs: pair.sinceMs };
   });
 }
 

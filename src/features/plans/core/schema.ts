@@ -5,7 +5,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { desiredSchema, reportSchema } from '../../../core/model/messages/messages.ts';
 import { fullNameSchema } from '../../../core/model/names.ts';
-import { printableString } from '../../../core/model/sites/overview.ts';
+import { printableString } from '../../../core/model/sites/printable-string.ts';
 import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { blobReferenceSchema } from '../../../core/model/spec/artifact.ts';
 import { imageDigestSchema } from '../../../core/model/spec/container.ts';

@@ -70,13 +70,17 @@ export class NodeReboot {
     let { hold } = await this.#send('announce', before);
     let lockedPolls = 0;
     this.#say('preparing: stateless instances move if another node has capacity');
-    const problem = 'was not rebooted, because instances are still moving';
+    let waitsFor: string | undefined;
+    const problem = () =>
+      `was not rebooted, because ${waitsFor ? `${waitsFor} is not ready` : 'instances are still moving'}`;
     await this.#waitUntil(problem, STABLE_POLLS, async () => {
       if (hold) return true;
       const now = await this.#send('announce', before).catch(ignoreOutage);
       if (now && now.bootId !== before.bootId)
         throw new CodedError('conflict', `${this.#path} has been rebooted by other means`);
       hold = now?.hold;
+      if (now?.waitsFor && !waitsFor) this.#say(`waiting for ${printable(now.waitsFor)} to reboot first`);
+      if (now) waitsFor = now.waitsFor && printable(now.waitsFor);
       if (!now?.isLocked) return now?.isSettled === true;
       if (lockedPolls++ === 0) this.#say('waiting for an update lock, up to its update.maxLock');
       this.#startedMs = performance.now();
@@ -88,7 +92,7 @@ export class NodeReboot {
   async #awaitReturn(before: RebootView): Promise<void> {
     const path = this.#path;
     this.#say('stopping its instances and rebooting');
-    await this.#waitUntil('has not come back', 1, async () => {
+    await this.#waitUntil(() => 'has not come back', 1, async () => {
       const now = await this.#send('status').catch(ignoreOutage);
       if (now?.bootId !== before.bootId) return now !== null;
       if (now.phase !== 'idle') return false;
@@ -98,7 +102,7 @@ export class NodeReboot {
     });
 
     this.#say('is back, waiting for its instances');
-    const problem = 'has rebooted, but some of its instances are not ready';
+    const problem = () => 'has rebooted, but some of its instances are not ready';
     await this.#waitUntil(problem, STABLE_POLLS, async () => {
       const now = await this.#send('status').catch(ignoreOutage);
       return now?.unready.every((key) => before.unready.includes(key)) === true;
@@ -114,11 +118,11 @@ export class NodeReboot {
     return accept(rebootViewSchema, response);
   }
 
-  async #waitUntil(problem: string, times: number, holds: () => Promise<boolean>): Promise<void> {
+  async #waitUntil(problem: () => string, times: number, holds: () => Promise<boolean>): Promise<void> {
     for (let count = 0; count < times; count = (await holds()) ? count + 1 : 0) {
       await this.#components.fleet.sleep(POLL_MS);
       if (performance.now() - this.#startedMs > this.#init.timeoutMs)
-        throw new CodedError('timed_out', `${this.#path} ${problem}`);
+        throw new CodedError('timed_out', `${this.#path} ${problem()}`);
     }
   }
 

@@ -24,6 +24,8 @@ const rebootReportSchema = z.strictObject({
   phase: z.enum(['idle', 'announced', 'stopping']),
   /** Why the latest attempt has failed. */
   failure: z.optional(z.string()),
+  /** What else the reboot has to wait for: the standby of a pair, which reboots first. */
+  waitsFor: z.optional(z.string()),
   /** Opaque keys of the services whose instances on the node should be ready, but are not. */
   unready: z.array(z.string()),
 });

@@ -14,14 +14,16 @@ import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
+import { stopInstances } from '../../../drivers/agent/stop-instances.ts';
 import { handle } from '../../../io/node-server.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import { callAgent } from '../../pairs/node/agent-client.ts';
+import { isPairedNode } from '../../pairs/node/paths.ts';
 import { rebootLimits } from '../core/limits.ts';
 import { ORDER_REBOOT, type RebootOrder, type RebootReport } from '../core/schema.ts';
 
 const COMMANDS = ['/sbin/reboot', '/usr/sbin/reboot'];
-const POLL_MS = 100;
 
 interface RebooterComponents {
   readonly agent: Pick<AgentDriver, 'core' | 'holds' | 'setRebootPhase'>;
@@ -36,13 +38,15 @@ export class Rebooter {
   readonly #components: RebooterComponents;
   #cancelLease: (() => void) | undefined;
   #failure: string | undefined;
+  #announcedAtMs = 0;
+  #waitsFor: string | undefined;
 
   constructor(components: RebooterComponents) {
     this.#components = components;
     components.stopped.addEventListener('abort', () => this.#cancelLease?.());
   }
 
-  #carryOut(order: RebootOrder): RebootReport {
+  async #carryOut(order: RebootOrder): Promise<RebootReport> {
     const { agent, clock } = this.#components;
     const phase = agent.core.rebootPhase;
     if (order.bootId !== bootId()) return this.#report();
@@ -53,8 +57,15 @@ export class Rebooter {
       this.#cancelLease = clock.startTimer(rebootLimits.rebootLeaseMs, () =>
         agent.setRebootPhase('idle'),
       );
+      if (phase === 'idle') this.#announcedAtMs = clock.elapsedMs();
       agent.setRebootPhase('announced');
-    } else if (order.step === 'reboot' && phase === 'announced' && !agent.core.locks.isAnyHeld)
+      // The standby of a pair goes first, and takes over when this machine shuts down.
+      if (isPairedNode()) {
+        if (phase === 'idle') this.#waitsFor = 'the standby';
+        const uptimeMs = clock.elapsedMs() - this.#announcedAtMs;
+        this.#waitsFor = (await callAgent('rebootStandby', { uptimeMs })) ?? undefined;
+      }
+    } else if (order.step === 'reboot' && phase === 'announced' && !agent.core.locks.isAnyHeld && !this.#waitsFor)
       void this.#reboot(this.#requireCommand());
     return this.#report();
   }
@@ -74,7 +85,7 @@ export class Rebooter {
     const { agent, clock, logger, stopped } = this.#components;
     this.#cancelLease?.();
     try {
-      await this.#stopInstances();
+      await stopInstances({ agent, clock, stopped });
       stopped.throwIfAborted();
       this.#requireCommand(); // a restore or a move may have begun in the meantime
       logger.info({ command }, 'rebooting');
@@ -92,19 +103,6 @@ export class Rebooter {
     agent.setRebootPhase('idle');
   }
 
-  /** Gives up waiting at a deadline, because a hung runtime is a common reason for a reboot. */
-  async #stopInstances(): Promise<void> {
-    const { agent, clock, stopped } = this.#components;
-    const graceMs = agent.core.assignments.reduce((sum, { spec }) => sum + spec.stopGrace, 0);
-    const deadlineMs =
-      clock.elapsedMs() +
-      Math.min(graceMs, rebootLimits.rebootGraceMs) +
-      rebootLimits.rebootStopMarginMs;
-    agent.setRebootPhase('stopping');
-    do await sleep(clock, POLL_MS, stopped);
-    while (agent.core.hasActiveInstances && clock.elapsedMs() < deadlineMs && !stopped.aborted);
-  }
-
   #report(): RebootReport {
     const { assignments, locks, rebootPhase: phase, reports } = this.#components.agent.core;
     const unready = assignments.flatMap(({ id, isStaging, service, stop }) => {
@@ -118,6 +116,7 @@ export class Rebooter {
       isLocked: locks.isAnyHeld,
       phase,
       failure: this.#failure,
+      waitsFor: phase === 'announced' ? this.#waitsFor : undefined,
       unready,
     };
   }

@@ -19,6 +19,8 @@ import { blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { ArtifactPlacer } from '../../artifacts/node/artifact-loader.ts';
+import { callAgent } from '../../pairs/node/agent-client.ts';
+import { isPairedNode } from '../../pairs/node/paths.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 import type { PinnedKey } from './upgrade-keys.ts';
 
@@ -178,6 +180,7 @@ export class Upgrader {
       await folders.keepOnly(ownVersion).catch(() => undefined); // the disk may be full
       throw error instanceof CodedError ? error : codedFileError(error);
     }
+    if (isPairedNode()) await callAgent('upgradeStandby', { version });
     const request = { [LAUNCH.next]: version, [LAUNCH.previous]: String(PROTOCOL_VERSION) };
     return () => replaceProcess({ ...process.env, ...request });
   }

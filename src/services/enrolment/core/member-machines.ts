@@ -9,6 +9,8 @@ export interface SeenMachine extends Hardware {
   /** The id of the data directory. Each voter of a site has its own. */
   readonly uid: string;
   readonly address: string;
+  /** For a box of a pair: the term in which it has started, and the other box (ADR 0049). */
+  readonly pair?: { readonly epoch: number; readonly partner?: Hardware | undefined } | undefined;
 }
 
 interface UnapprovedMachine extends SeenMachine {
@@ -90,6 +92,9 @@ function noteConnection(known: MemberMachines, machine: SeenMachine, nowMs: numb
   if (!approved || numberOf(approved) === undefined) return approve(known, machine);
   const rest = withoutMove(known, machine);
   const hardware = compareHardware(machine, approved);
+  const partner = machine.pair?.partner;
+  if (hardware === 'other' && partner && compareHardware(partner, approved) === 'same')
+    return approve(known, machine);
   if (hardware === 'other') return addUnapproved(known, rest, { ...machine, sinceMs: nowMs });
   const isBack = hardware === 'same' && rest.length < known.unapproved.length;
   return isBack ? { ...known, unapproved: rest } : null;

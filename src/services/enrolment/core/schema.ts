@@ -32,6 +32,13 @@ export const machineHeaderSchema = z.object({
   run: boundedString(64),
   serial: factsSchema.shape.serial,
   macAddresses: factsSchema.shape.macAddresses,
+  /** Set by a box of a pair: the term in which it has started, and the other box. */
+  pair: z.optional(
+    z.object({
+      epoch: z.int(),
+      partner: z.optional(z.pick(factsSchema, { serial: true, macAddresses: true })),
+    }),
+  ),
 });
 
 export const enrolRequestSchema = z.object({

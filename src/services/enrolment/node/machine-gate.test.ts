@@ -162,3 +162,31 @@ test('a flood of copies is refused within the limits of the log and the state', 
     clock.advance(30_000);
   }
 });
+
+describe('the boxes of a pair', () => {
+  const bootPaired = (serial: string, partner: string, epoch: number) =>
+    boot(serial, { pair: { epoch, partner: { serial: partner, macAddresses: [] } } });
+
+  test('are both accepted, but a third machine with their data is not', async () => {
+    await connectAndLosePower('sn-a');
+    for (const [serial, partner, epoch] of [
+      ['sn-b', 'sn-a', 3],
+      ['sn-a', 'sn-b', 5],
+    ] as const) {
+      const box = bootPaired(serial, partner, epoch);
+      expect(await box.dial()).toBe(true);
+      box.hasPower = false;
+    }
+    expect(reasons()).toEqual([]);
+    await bootPaired('sn-x', 'sn-b', 5).dial();
+    expect(reasons()).toEqual([expect.stringContaining('has moved from sn-a')]);
+  });
+
+  test('are no copies of each other while the former active box is still connected', async () => {
+    const [former, active] = [bootPaired('sn-a', 'sn-b', 2), bootPaired('sn-b', 'sn-a', 3)];
+    await former.dial();
+    expect([await active.dial(), former.isConnected]).toEqual([true, false]);
+    expect([await former.dial(), active.isConnected]).toEqual([false, true]);
+    expect(reasons()).toEqual([]);
+  });
+});

@@ -82,7 +82,10 @@ export class MachineGate {
     }
     const holder = this.#holders.get(child);
     if (holder?.machine.uid === machine.uid && holder.machine.id !== machine.id) {
-      const isAlive = await holder.connection.probe();
+      // The box of a pair that has lost its role may still be connected. It is no copy.
+      const terms = machine.pair && holder.machine.pair ? machine.pair.epoch - holder.machine.pair.epoch : 0;
+      const isAlive = terms <= 0 && (await holder.connection.probe());
+      if (isAlive && terms < 0) return attempt.refuse();
       if ((this.#holders.get(child) ?? holder) !== holder) return this.admit(attempt);
       const known = this.#machinesOf(child);
       if (isAlive && !findRefusal(known, holder.machine)) {
@@ -144,7 +147,8 @@ function parseMachine({ address, child, header }: UplinkAttempt): SeenMachine | 
   if (typeof header !== 'string') return null;
   const { data } = machineHeaderSchema.safeParse(parseJson(header));
   if (!data) return null;
-  const { macAddresses, run, serial, uid } = data;
+  const { macAddresses, pair, run, serial, uid } = data;
   // Hashed with the name, so that no member can choose the id of another waiting machine.
-  return { id: hashSecret(`${child}/${uid}/${run}`), uid, serial, macAddresses, address };
+  const id = hashSecret(`${child}/${uid}/${run}`);
+  return { id, uid, serial, macAddresses, address, ...(pair && { pair }) };
 }

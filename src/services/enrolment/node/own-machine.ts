@@ -1,7 +1,9 @@
 /** The child's side of ADR 0015: describes its machine, and stays away while it is refused. */
 import { randomBytes } from 'node:crypto';
+import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { MACHINE_HEADER } from '../../../core/model/messages/membership.ts';
+import { PAIR_VARIABLE } from '../../../core/model/sites/pair-variable.ts';
 import type { Uplink } from '../../../ports/uplink.ts';
 import type { Profile } from '../../../server/up/profile.ts';
 import { readBuiltInHardware } from './hardware.ts';
@@ -16,7 +18,8 @@ export async function readMachineHeaders({
   uid,
 }: OwnMachine): Promise<Record<string, string>> {
   const hardware = await readBuiltInHardware(serialFrom);
-  return { [MACHINE_HEADER]: JSON.stringify({ uid, run, ...hardware }) };
+  const pair = parseJson(process.env[PAIR_VARIABLE] ?? '') ?? undefined;
+  return { [MACHINE_HEADER]: JSON.stringify({ uid, run, ...hardware, pair }) };
 }
 
 /** Whether the uplink has closed because another machine has the session of this identity. */

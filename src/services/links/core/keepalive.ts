@@ -27,11 +27,19 @@ const FIRST_STEP = 2;
 /** How often the search starts again, because the path may have changed unnoticed. */
 const RESTART_MS = 86_400_000;
 
+/** A pair has to notice an outage soon (ADR 0049). These probes cost 6 to 8 MB a month. */
+export const PAIRED_KEEPALIVE_MS = 50_000;
+
 export class KeepaliveSearch {
+  readonly #longestMs: number;
   #index = FIRST_STEP;
   #isOver = false;
   #hasFailedOnce = false;
   #startedAtMs = 0;
+
+  constructor(longestMs = Number.POSITIVE_INFINITY) {
+    this.#longestMs = longestMs;
+  }
 
   get current(): KeepaliveStep {
     return STEPS[this.#index] ?? STEPS[0];
@@ -39,7 +47,8 @@ export class KeepaliveSearch {
 
   /** The interval to try next, or undefined if the search is over. */
   get trialMs(): number | undefined {
-    return this.#isOver ? undefined : STEPS[this.#index + 1]?.intervalMs;
+    const next = this.#isOver ? undefined : STEPS[this.#index + 1]?.intervalMs;
+    return next !== undefined && next <= this.#longestMs ? next : undefined;
   }
 
   /** `elapsedMs` is from a clock that never jumps. */

@@ -154,6 +154,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Reason', site.reason],
     ['Last contact', describeContact(site, context)],
     ['Version', site.software],
+    ['Pair', describePair(site, context)],
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Pending labels', site.pendingLabels?.join(',') ?? ''],
@@ -167,6 +168,13 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ],
     ['Position', spec.position ? `${spec.position.latitude}, ${spec.position.longitude}` : ''],
   ];
+}
+
+function describePair(site: SiteView, context: CellContext): string {
+  if (!site.pair) return '';
+  const { active, sinceMs, standby, state, takeover } = site.pair;
+  const boxes = `${active} is active${standby === null ? '' : `, ${standby} is the standby`}`;
+  return `${state} since ${formatTime(sinceMs)}; ${boxes}; takeover: ${takeover}${ageNote(site, context)}`;
 }
 
 function describeContact({ lastContactMs, offlineSinceMs }: SiteView, { nowMs }: CellContext) {

@@ -45,20 +45,23 @@ function needsAttention({ health, releases }: SiteView): boolean {
 function formatRows(sites: readonly SiteView[], { lineWidth, nowMs, paint }: TableContext): string {
   const hasSeveral =
     new Set(sites.flatMap(({ releases }) => releases.map(({ name }) => name))).size > 1;
+  const hasPairs = sites.some(({ pair }) => pair);
   const rows = sites.flatMap((site) => {
     const state = shownStateOf(site);
     const health = paint[toneOf(state)](state);
-    if (site.releases.length === 0) return [[site.name, '', '', health, '']];
+    const pair = hasPairs ? [describePair(site, nowMs)] : [];
+    if (site.releases.length === 0) return [[site.name, '', '', health, '', ...pair]];
     return site.releases.map((one) => [
       site.name,
       `${hasSeveral ? `${one.name} ` : ''}${one.wanted}${NOTES[one.state] ?? ''}`,
       describeRunning(one),
       health,
       describeBackup(one, nowMs),
+      ...pair,
     ]);
   });
   return formatTable(
-    { head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP'], rows },
+    { head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP', ...(hasPairs ? ['PAIR'] : [])], rows },
     lineWidth,
   );
 }
@@ -76,6 +79,12 @@ function describeRunning({ running, state }: SiteRelease): string {
 function describeBackup({ lastBackupMs }: SiteRelease, nowMs: number): string {
   if (lastBackupMs === undefined) return '';
   return lastBackupMs === null ? 'never' : `${formatAge(nowMs - lastBackupMs)} ago`;
+}
+
+function describePair({ pair, state }: SiteView, nowMs: number): string {
+  if (!pair) return '';
+  const age = formatAge(Math.max(0, nowMs - pair.sinceMs));
+  return state === 'online' ? `${pair.state} for ${age}` : `${pair.state}?`;
 }
 
 function problemOf({ health, reason, state }: SiteView): string {

@@ -12,11 +12,11 @@ import type { FieldReporter, MessageFeature } from '../../../core/model/messages
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import {
   overviewSchema,
-  printableString,
   SITE_CONTACTS,
   type SiteStatus,
   sizeOfStatus,
 } from '../../../core/model/sites/overview.ts';
+import { printableString } from '../../../core/model/sites/printable-string.ts';
 import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 

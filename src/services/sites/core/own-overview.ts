@@ -65,10 +65,11 @@ export class OwnOverview {
     const failedTasks = this.#hasNewEntries ? failedTasksOf(context) : before.failedTasks;
     const alerts = this.#hasNewEntries ? alertsOf(context) : before.alerts;
     const endedSites = this.#hasNewEntries ? listEndedSites(context.state) : before.endedSites;
+    const pair = this.#hasNewEntries ? pairOf(context) : before.pair;
     this.#hasNewEntries = false;
     const isSame = isEqual(
-      [failedTasks, alerts, endedSites],
-      [before.failedTasks, before.alerts, before.endedSites],
+      [failedTasks, alerts, endedSites, pair],
+      [before.failedTasks, before.alerts, before.endedSites, before.pair],
     );
     if (!hasNewNodes && !hasNewServices && isSame) return before;
     const nodes = [...this.#nodes.values()];
@@ -88,6 +89,7 @@ export class OwnOverview {
       failedTasks,
       ...(alerts && { alerts }),
       ...(endedSites && { endedSites }),
+      ...(pair && { pair }),
     };
     if (!isEqual(fresh, before)) this.#overview = fresh;
     return this.#overview;
@@ -209,6 +211,10 @@ function alertsOf({ state }: ViewContext): SiteOverview['alerts'] {
     .slice(0, siteLimits.listedAlerts)
     .map((alert) => ({ ...alert, reason: shortReason(alert.reason) }));
   return alerts.length > 0 ? alerts : undefined;
+}
+
+function pairOf({ state }: ViewContext): SiteOverview['pair'] {
+  return state.queries.flatMap((feature) => feature.pair?.(state) ?? [])[0];
 }
 
 export function shortReason(reason: string): string {

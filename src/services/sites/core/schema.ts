@@ -11,6 +11,7 @@ import {
   updateHoldSchema,
 } from '../../../core/model/rollouts/maintenance.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { pairStatusSchema } from '../../../core/model/sites/pair.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
 import { serialSchema } from './serial.ts';
@@ -211,6 +212,8 @@ export const siteViewSchema = z.strictObject({
     z.strictObject({ name: z.string(), state: z.string(), condition: z.optional(z.string()) }),
   ),
   services: z.array(siteServiceViewSchema),
+  /** Only for a site that runs on a pair of boxes. */
+  pair: z.optional(pairStatusSchema),
   /** The applications and single services that were declared here, and belong at the site. */
   releases: z._default(z.array(siteReleaseSchema), []),
   /** The applications and services that are pinned at the site. Not in lists. */

@@ -2,6 +2,7 @@
 
 import { AWAITS_CONVERSION } from '../../../core/model/sites/conversion-wait.ts';
 import { awaitsData } from '../../../core/model/sites/data-wait.ts';
+import { describePairProblem } from '../../../core/model/sites/pair.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 
 type ServiceFacts = Pick<
@@ -9,7 +10,7 @@ type ServiceFacts = Pick<
   'name' | 'state' | 'ready' | 'wanted' | 'reason' | 'hold'
 >;
 
-interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices'> {
+interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices' | 'pair'> {
   readonly services: readonly ServiceFacts[];
   readonly releases?: SiteView['releases'];
 }
@@ -61,10 +62,12 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
     releases
       .filter((one) => one.state === state && skippedServices.length === 0)
       .map(({ name, reason = 'starting' }) => `${name}: ${reason}`);
+  const pairProblem = site.pair && describePairProblem(site.pair);
   const problems = [
     ...nodes.filter(({ state }) => isNodeDown(state)).map(describeNode),
     ...failed,
     ...having('degraded'),
+    ...(pairProblem ? [`the pair is ${pairProblem}`] : []),
     ...skipped(false),
     ...absent('blocked'),
     ...failedTasks.map(({ name, reason }) => `task ${name} failed${reason && `: ${reason}`}`),

@@ -166,6 +166,7 @@ function lastingFactsOf({ overview, software }: SiteStatus) {
   return [
     software,
     overview.nodes,
+    overview.pair,
     overview.services.map(({ level, name, state, version }) => [name, level, version, state]),
     overview.failedTasks.map(({ name }) => name),
   ];

@@ -82,7 +82,7 @@ function listedSite(
   const declared = declaredSite(context.state, path);
   const isRoot = declared !== undefined && path === context.state.name;
   const status = context.local(SiteIndex).statusOf(path) ?? (isRoot ? rootStatusOf(context) : null);
-  const { counts, failedTasks, nodes, services } = status?.overview ?? EMPTY_OVERVIEW;
+  const { counts, failedTasks, nodes, pair, services } = status?.overview ?? EMPTY_OVERVIEW;
   const isRevoked = context.state.children.get(path)?.record.isRevoked;
   if (!declared && !isRevoked && counts.nodes === 0) return null;
   const joinedAtMs = context.state.children.get(splitSitePath(path)[0])?.record.joinedAtMs ?? 0;
@@ -109,6 +109,7 @@ function listedSite(
     services: services.map((service) => serviceAtSite(service, depth)),
     releases: wanted.at(path, status),
     failedTasks,
+    ...(pair && !isRevoked && { pair }),
     ...(skippedServices && { skippedServices }),
   };
   if (state !== 'online') return view;

@@ -1,6 +1,7 @@
 /** One site as its parent last knew it, so the page also works while the site is offline. */
 
 import { problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
+import type { PairStatus } from '../../../../src/core/model/sites/pair.ts';
 import type { SiteServiceView, SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
@@ -141,6 +142,7 @@ function factsOf(site: SiteView, pins: SiteView['pins'] = []) {
   return {
     'Last contact': <LastContact site={site} />,
     'Tendril version': site.software,
+    Pair: site.pair && <PairFacts pair={site.pair} isCurrent={site.state === 'online'} />,
     Region: region && <a href={href('', '', region.split('/'))}>{region}</a>,
     'Time zone': timeZone,
     'Maintenance windows': maintenanceWindows?.map(({ days, from, to }) => (
@@ -167,6 +169,26 @@ function factsOf(site: SiteView, pins: SiteView['pins'] = []) {
       ),
     Age: <Age sinceMs={site.createdAtMs} />,
   };
+}
+
+function PairFacts(props: { readonly pair: PairStatus; readonly isCurrent: boolean }) {
+  const { active, sinceMs, standby, state, takeover } = props.pair;
+  return (
+    <>
+      <div>
+        {props.isCurrent ? (
+          <>
+            {state} for <Age sinceMs={sinceMs} />
+          </>
+        ) : (
+          `${state} at the last contact`
+        )}
+      </div>
+      <div class="muted">
+        active: {active}, standby: {standby ?? 'none'}, takeover: {takeover}
+      </div>
+    </>
+  );
 }
 
 function AsOf({ site }: SiteProps) {

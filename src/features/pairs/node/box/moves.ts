@@ -1,0 +1,109 @@
+/**
+ * Moves the data directory into the mirror, and back out.
+ *
+ *  - pairs/one-original: At any moment, the record says whether the data directory or the mirror
+ *    has the data. It changes only after the other one is complete and on disk.
+ */
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { forgetOrigin } from '../../../../adapters/file-store/copy-detection.ts';
+import { syncFolder } from '../../../../io/replace-file.ts';
+import { homeOf, recordFileOf } from '../paths.ts';
+import type { Mirror } from './mirror.ts';
+import { mountMirror, type NodeProcess, unmountMirror } from './node-process.ts';
+import type { RecordFile } from './record.ts';
+import { run, succeeds } from './run.ts';
+
+/** Makes a Tendril that knows nothing of the pair refuse the directory. */
+export const PLACEHOLDER = 'PAIRED';
+const PLACEHOLDER_TEXT =
+  'This box is, or was, part of a pair. The active box mounts the data here.\n' +
+  'After the pair has ended, delete this folder to use the box for something else.\n';
+/** Their files never change, so they can be copied while the site runs. */
+const IMMUTABLE = ['layers', 'blobs'];
+const RSYNC = ['rsync', '-aHAXS', '--numeric-ids', '--modify-window=-1'] as const;
+
+interface MoveComponents {
+  readonly file: RecordFile;
+  readonly mirror: Mirror;
+  readonly node: NodeProcess;
+}
+
+/** `whileServing` keeps the node running during its work. The site is stopped afterwards. */
+export async function moveIn(
+  { file, mirror, node }: MoveComponents,
+  whileServing: (work: () => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const { directory } = file.current.settings;
+  const draft = await createMountPoint(directory);
+  try {
+    await whileServing(async () => {
+      await mirror.allocate();
+      const options = ['-q', '-F', '-b', '4096', '-m', '1', '-E', 'nodiscard', '-L', 'tendril'];
+      await run('mkfs.ext4', ...options, mirror.backing, String(mirror.blocks));
+      await run('mount', '-t', 'ext4', '-o', 'loop,noatime', mirror.backing, draft);
+      const folders = IMMUTABLE.map((name) => `--include=/${name}/`);
+      // Files may vanish meanwhile. The second pass reports any error that lasts.
+      await succeeds(...RSYNC, ...folders, '--exclude=/*', `${directory}/`, draft);
+    });
+    await node.stopEverything();
+    await copy(directory, draft);
+    await run('umount', draft);
+  } catch (error) {
+    await succeeds('umount', draft);
+    throw error;
+  }
+  await run('sync', mirror.backing);
+  await mirror.initialise();
+  await mirror.promote(true);
+  await file.change({ setup: 'clear' });
+}
+
+/** The launcher may need `versions` to start a Tendril that knows about pairs. */
+export async function clearDirectory(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  for (const name of await readdir(directory))
+    if (name !== 'versions') await rm(join(directory, name), { recursive: true, force: true });
+  await writeFile(join(directory, PLACEHOLDER), PLACEHOLDER_TEXT);
+  await run('sync', '--file-system', directory);
+}
+
+/** Ends the pair on its active box. After a failure, the mirror still has the data. */
+export async function moveOut({ file, node }: MoveComponents): Promise<void> {
+  const { directory } = file.current.settings;
+  await node.stopEverything();
+  await unmountMirror(directory);
+  const source = await createMountPoint(directory);
+  await mountMirror(source);
+  try {
+    // The launcher must find a whole version at any moment.
+    await run(...RSYNC, '--exclude=/versions/current', `${source}/`, directory);
+    await run('sync', '--file-system', directory);
+    await copy(source, directory);
+  } catch (error) {
+    await clearDirectory(directory);
+    throw error;
+  } finally {
+    await unmountMirror(source);
+  }
+  await removeRecord(directory);
+}
+
+export async function removeRecord(directory: string): Promise<void> {
+  await rm(recordFileOf(directory));
+  await syncFolder(homeOf(directory));
+}
+
+async function createMountPoint(directory: string): Promise<string> {
+  const folder = join(homeOf(directory), 'mount');
+  await mkdir(folder, { recursive: true });
+  await succeeds('umount', folder); // left by an agent that was killed
+  return folder;
+}
+
+/** The copy of the disk's reserve would be sparse, so the node has to make a new one. */
+async function copy(source: string, target: string): Promise<void> {
+  await run(...RSYNC, '--delete', '--exclude=/lost+found', '--exclude=/reserve', `${source}/`, target);
+  await forgetOrigin(join(target, 'documents'));
+  await run('sync', '--file-system', target);
+}
