@@ -42,6 +42,12 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./peers/peers.ts')).peers,
   },
   {
+    name: 'pair',
+    needs: ['root', 'ip', 'busybox', 'debootstrap', 'pg_ctlcluster', 'qemu-system-x86_64'],
+    summary: 'failover of an emulated pair, lost sales and the cost of a commit, in 40 minutes',
+    load: async () => (await import('./pair.ts')).pair,
+  },
+  {
     name: 'rollouts',
     needs: [...NODES, 'git'],
     summary: 'waves, windows, locks and plans in simulation; time from a Git webhook to a site',

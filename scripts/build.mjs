@@ -104,6 +104,15 @@ const withoutAcmeExtras = {
   },
 };
 
+const withLazyHttp = {
+  name: 'with-lazy-http',
+  setup({ onResolve }) {
+    onResolve({ filter: /^(node:)?http$/ }, ({ kind }) =>
+      kind === 'require-call' ? undefined : { path: join(root, 'scripts/stand-ins/http.cjs') },
+    );
+  },
+};
+
 /** Leaves out the files for whose `import()` the function `isUnused(importer, path)` is true. */
 function withoutLazyImports(isUnused) {
   return {
@@ -157,7 +166,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, withoutAcmeExtras, withoutMqttLengthCache, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, withoutMqttLengthCache, withLazyHttp, ...plugins],
     logLevel: 'warning',
     ...options,
   });

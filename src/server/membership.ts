@@ -286,7 +286,9 @@ export async function openMembership(
   const identity: MemberIdentity = new MemberIdentity({ ...components, atParent }, stored, init);
   const learnParentUrls = createUrlLearner(components, replicas);
   const { broker } = parent;
-  const keepalive = new KeepaliveSearch(PAIR_VARIABLE in process.env ? PAIRED_KEEPALIVE_MS : undefined);
+  const keepalive = new KeepaliveSearch(
+    PAIR_VARIABLE in process.env ? PAIRED_KEEPALIVE_MS : undefined,
+  );
   const createUplink = () =>
     new MqttUplink(
       { clock, warn: (message, details) => logger.warn(details, message) },

@@ -120,7 +120,10 @@ export class PairGuest {
     const [disk, spare, before] = [this.#path('img'), this.#path('spare'), this.boots];
     if (!existsSync(disk)) await run('cp', ['--sparse=always', SYSTEM_DISK, disk]);
     await run('truncate', ['--size', '700M', spare]);
-    const drive = (file: string, more = 'cache=unsafe') => ['-drive', `file=${file},format=raw,if=virtio,${more}`];
+    const drive = (file: string, more = 'cache=unsafe') => [
+      '-drive',
+      `file=${file},format=raw,if=virtio,${more}`,
+    ];
     const mac = `52:54:00:00:00:${address.split('.')[3]}`;
     const [program = '', ...words] = [
       ...[...inLan, 'qemu-system-x86_64', '-accel', 'tcg', '-m', '768', '-nodefaults'],
@@ -163,7 +166,10 @@ export class PairGuest {
   sh(script: string, timeoutMs = 120_000): Promise<string> {
     const id = String(++this.#commands);
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`${this.name} did not finish: ${script}`)), timeoutMs);
+      const timer = setTimeout(
+        () => reject(new Error(`${this.name} did not finish: ${script}`)),
+        timeoutMs,
+      );
       this.#waiting.set(id, (code, output) => {
         clearTimeout(timer);
         if (code === '0') resolve(output);

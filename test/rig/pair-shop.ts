@@ -56,12 +56,16 @@ export class PairShop {
     const [box] = await Promise.all([this.addBox('box-a'), this.startRoot()]);
     const token = await this.tendril('token create --role site --name ulm');
     await box.startTendril(`--name ulm --parent https://${ROOT}:7443`, token.trim());
-    await this.tendril(`image push localhost/postgres:test --archive ${(await buildPostgresImage()).archive}`);
+    await this.tendril(
+      `image push localhost/postgres:test --archive ${(await buildPostgresImage()).archive}`,
+    );
     await writeFile(join(this.folder, 'compose.yaml'), COMPOSE);
     await this.until('ulm has joined', async () => (await this.site()).counts.onlineNodes === 1);
     await this.tendril('apply -f compose.yaml --per-site --wait --timeout 7m');
     const create = 'create table if not exists sales (id int primary key)';
-    await this.until('Postgres answers', () => this.query('192.168.77.11', create).then(() => true));
+    await this.until('Postgres answers', () =>
+      this.query('192.168.77.11', create).then(() => true),
+    );
     return box;
   }
 
@@ -165,7 +169,14 @@ export class PairShop {
     this.stopTill();
     const till = join(PROGRAM, '../../test/rig/pair-till.mjs');
     const first = String(++this.#tills * 10_000_000);
-    const [program = '', ...words] = [...this.#inLan, process.execPath, till, host, first, `${pauseMs}`];
+    const [program = '', ...words] = [
+      ...this.#inLan,
+      process.execPath,
+      till,
+      host,
+      first,
+      `${pauseMs}`,
+    ];
     const child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#till = child;
     createInterface({ input: child.stdout }).on('line', (line) => {
@@ -198,12 +209,14 @@ export class PairShop {
     // An agent that has crashed would otherwise be waited for until the end.
     const findCrash = () => this.boxes.find(({ log }) => log.includes('\nNode.js v'));
     const checked = async () => (findCrash() ? (true as Value) : check());
-    return until(what, checked, WAIT_MS).then((value) => {
-      if (findCrash()) throw new Error(`Tendril has crashed before ${what}`);
-      return value;
-    }).catch((error: Error) => {
-      const tails = this.boxes.map(({ log, name }) => `--- ${name}\n${log.slice(-4_000)}`);
-      throw new Error([error.message, ...tails].join('\n'));
-    });
+    return until(what, checked, WAIT_MS)
+      .then((value) => {
+        if (findCrash()) throw new Error(`Tendril has crashed before ${what}`);
+        return value;
+      })
+      .catch((error: Error) => {
+        const tails = this.boxes.map(({ log, name }) => `--- ${name}\n${log.slice(-4_000)}`);
+        throw new Error([error.message, ...tails].join('\n'));
+      });
   }
 }

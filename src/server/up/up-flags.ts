@@ -115,7 +115,10 @@ function addJoinFlags(command: Command): void {
       'wait at this orchestrator for approval; needs a token (see docs/how-to/enrolment.md)',
     )
     .option('--pair', 'become the second box of a site; needs a token (see docs/how-to/pairs.md)')
-    .option('--pair-device <PATH>', 'with --pair: an empty partition for the mirror (default: a file)')
+    .option(
+      '--pair-device <PATH>',
+      'with --pair: an empty partition for the mirror (default: a file)',
+    )
     .option(
       '--serial-from <FILE>',
       "file with the machine's serial number (default: the firmware's)",

@@ -79,7 +79,8 @@ function addSiteRoutes(api: Api, load: () => Promise<OwnPair>): void {
     {
       schema: {
         operationId: 'pairSite',
-        summary: "Stops this site once to move its data into a mirror, or changes a pair's `offline`",
+        summary:
+          "Stops this site once to move its data into a mirror, or changes a pair's `offline`",
         description: 'Returns before the site stops. Poll getPair until `operation` is absent.',
         tags,
         querystring: z.strictObject({ dryRun: z.optional(z.stringbool()) }),
@@ -119,7 +120,12 @@ function addOperations(api: Api, load: () => Promise<OwnPair>): void {
   const operations = [
     ['switch', 'POST', '/v1/pair/switch', 'Stops this site, and starts it on the standby'],
     ['discard', 'POST', '/v1/pair/discard', "Overwrites the standby's diverged copy"],
-    ['unpair', 'DELETE', '/v1/pair', 'Stops this site once to end its pair, and erases the standby'],
+    [
+      'unpair',
+      'DELETE',
+      '/v1/pair',
+      'Stops this site once to end its pair, and erases the standby',
+    ],
   ] as const;
   for (const [operation, method, url, summary] of operations)
     api.route({

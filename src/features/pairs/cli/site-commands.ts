@@ -62,7 +62,10 @@ export function register(group: Command, shell: Shell): void {
   add<PairFlags>(
     'pair',
     'Makes a one-box site the active box of a pair, with one stop to copy its data, and prints the token for the second box. At a paired site, it prints the token for a box that replaces a dead one.',
-    ['tendril site pair ulm --address 192.168.1.10/24 --size 32Gi > token', 'tendril site pair ulm > token'],
+    [
+      'tendril site pair ulm --address 192.168.1.10/24 --size 32Gi > token',
+      'tendril site pair ulm > token',
+    ],
     pair,
   )
     .option('--address <address>', 'the floating address for the tills, with its prefix length')
@@ -70,7 +73,10 @@ export function register(group: Command, shell: Shell): void {
     .option('--device <path>', 'keep the mirror on this empty partition')
     .option('--cable <interface>', 'mirror over a direct cable at this interface, unencrypted')
     .addOption(
-      new Option('--offline <mode>', 'who allows a takeover without the uplink (default: manual)').choices(OFFLINE_MODES),
+      new Option(
+        '--offline <mode>',
+        'who allows a takeover without the uplink (default: manual)',
+      ).choices(OFFLINE_MODES),
     )
     .option('--discard-standby', "overwrite the standby's copy after the copies have diverged");
   add<CommonFlags & { acceptLoss?: boolean }>(
@@ -78,7 +84,10 @@ export function register(group: Command, shell: Shell): void {
     'Stops a paired site, and starts it on its standby. Use it as a drill, or before work on the active box.',
     ['tendril site switch ulm', 'tendril site switch ulm --accept-loss'],
     (site, { acceptLoss }) => (acceptLoss ? takeOver(site) : switchBoxes(site)),
-  ).option('--accept-loss', 'at a site that is down: let the box that waits for a person take over');
+  ).option(
+    '--accept-loss',
+    'at a site that is down: let the box that waits for a person take over',
+  );
   add(
     'unpair',
     'Makes the active box a one-box site again, with one stop to copy its data, and erases the standby.',
@@ -206,7 +215,8 @@ class PairedSite {
     let problem = 'is not ready';
     for (let ready = 0; ready < 3; await this.#pause(problem)) {
       const view = await this.view().catch(ignoreOutage);
-      const isReady = view?.state === 'online' && view.counts.readyServices === view.counts.services;
+      const isReady =
+        view?.state === 'online' && view.counts.readyServices === view.counts.services;
       ready = isReady ? ready + 1 : 0;
       problem = `is not ready${view?.reason ? `: ${printable(view.reason)}` : ''}`;
     }

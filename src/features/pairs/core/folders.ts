@@ -1,4 +1,8 @@
-import { hostFoldersOf, isWithin, type SpecWithMounts } from '../../../core/model/spec/host-folders.ts';
+import {
+  hostFoldersOf,
+  isWithin,
+  type SpecWithMounts,
+} from '../../../core/model/spec/host-folders.ts';
 
 /** The host folders whose data a failover would leave behind. `directory` is the mirror. */
 export function listUnmirroredFolders(spec: SpecWithMounts, directory: string): string[] {

@@ -32,7 +32,10 @@ test.each<[Partial<MachineFacts>, string]>([
   [{ missingPackages: ['drbd-utils', 'rsync'] }, 'apt install drbd-utils rsync'],
   [{ drbd: { version: '9.2.1', isInUse: false } }, 'DRBD 9.2.1 instead of 8.4'],
   [{ drbd: { version: '8.4.11', isInUse: true } }, 'another program uses DRBD'],
-  [{ storage: { type: 'file', folder: '/var/lib', bytes: 32 * GIB } }, 'has 32.0Gi free, and needs'],
+  [
+    { storage: { type: 'file', folder: '/var/lib', bytes: 32 * GIB } },
+    'has 32.0Gi free, and needs',
+  ],
   [{ storage: { ...device, bytes: GIB } }, '/dev/sdb1 is too small'],
   [{ storage: { ...device, content: 'ext4' } }, '/dev/sdb1 is not empty (ext4)'],
   [{ storage: { ...device, content: null } }, 'is not a partition'],
@@ -72,7 +75,9 @@ test('only host folders that keep data outside the mirror count', () => {
 
 test('addresses', () => {
   const texts = ['192.168.1.10/24', '192.168.1.10', '192.168.1.0/24', '10.0.0.255/24', '::1/64'];
-  expect([...texts, '1.2.3.4/32', '1.2.3.4/33', ' 1.2.3.4/24'].filter(isHostAddress)).toEqual([texts[0]]);
+  expect([...texts, '1.2.3.4/32', '1.2.3.4/33', ' 1.2.3.4/24'].filter(isHostAddress)).toEqual([
+    texts[0],
+  ]);
   expect(isSameNetwork('192.168.1.77/24', '192.168.1.10/24')).toBe(true);
   expect(isSameNetwork('192.168.1.77/16', '192.168.1.10/24')).toBe(false);
   const ends = [0, 8_127].flatMap((box) => [lanAddressOf(box), mirrorAddressOf(box)]);

@@ -34,7 +34,8 @@ export function findMachineObstacles(facts: MachineFacts, bytes: number): string
     Number.parseInt(facts.kernel, 10) < 6 && `it has Linux ${facts.kernel}, and needs 6.0`,
     drbd && !drbd.version.startsWith('8.4.') && `it has DRBD ${drbd.version} instead of 8.4`,
     drbd?.isInUse && 'another program uses DRBD',
-    containerProblem !== null && `the built-in container backend is unavailable: ${containerProblem}`,
+    containerProblem !== null &&
+      `the built-in container backend is unavailable: ${containerProblem}`,
     missingCable !== null && `it has no interface ${missingCable}`,
     findStorageObstacle(storage, bytes),
   ].filter((obstacle) => typeof obstacle === 'string');
@@ -49,8 +50,11 @@ function findStorageObstacle(storage: MachineFacts['storage'], bytes: number): s
   }
   const { content, path } = storage;
   if (content === null) return `${path} is not a partition`;
-  if (content !== '') return `${path} is not empty (${content}); erase it with wipefs --all ${path}`;
-  return storage.bytes < bytes ? `${path} is too small: it has ${has}, and needs ${formatSize(bytes)}` : null;
+  if (content !== '')
+    return `${path} is not empty (${content}); erase it with wipefs --all ${path}`;
+  return storage.bytes < bytes
+    ? `${path} is too small: it has ${has}, and needs ${formatSize(bytes)}`
+    : null;
 }
 
 export interface SiteFacts {

@@ -63,7 +63,10 @@ describe('a box', () => {
   const owned: Term = { epoch: 5, active: 1, arbiter: { type: 'active' } };
   const report = { id: 1, term: open, wantsNewTerm: false, hasGoodDisk: true, isLinked: true };
   const peer = { ...report, canServe: true };
-  const factsOf = (facts: Partial<BoxFacts>, mirror: Partial<BoxFacts['mirror']> = {}): BoxFacts => ({
+  const factsOf = (
+    facts: Partial<BoxFacts>,
+    mirror: Partial<BoxFacts['mirror']> = {},
+  ): BoxFacts => ({
     ...{ self: 2, term: open, peer: null, reachable: parent, intent: 'serve' },
     ...{ hadGap: false, request: 'none', hasWaited: true },
     ...facts,
@@ -80,9 +83,12 @@ describe('a box', () => {
     expect(nextStep(factsOf({}))).toEqual({ do: 'ask' });
   });
 
-  test.each(['partial', 'outdated', 'failed'] as const)('never asks with a disk that is %s', (disk) => {
-    expect(nextStep(factsOf({}, { disk }))).toEqual({ do: 'connect' });
-  });
+  test.each(['partial', 'outdated', 'failed'] as const)(
+    'never asks with a disk that is %s',
+    (disk) => {
+      expect(nextStep(factsOf({}, { disk }))).toEqual({ do: 'connect' });
+    },
+  );
 
   test('takes over from a running box whose disk has failed', () => {
     const facts = factsOf({ peer: { ...peer, wantsNewTerm: true, hasGoodDisk: false } });

@@ -42,5 +42,8 @@ function judge(facts: StatusFacts): [PairStatus['state'], problem: string] {
   if (!peer) return ['mirrored', `Tendril on ${partner} does not respond`];
   if (standbyProblem) return ['mirrored', `${standby} ${standbyProblem}`];
   if (term.arbiter.type !== 'active') return ['mirrored', ''];
-  return ['mirrored', `a takeover needs a person: ${facts.witnessProblem || 'the pair is settling'}`];
+  return [
+    'mirrored',
+    `a takeover needs a person: ${facts.witnessProblem || 'the pair is settling'}`,
+  ];
 }

@@ -6,7 +6,10 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { problemOf } from './box/run.ts';
 
-const responseSchema = z.object({ value: z.optional(z.unknown()), refusal: z.optional(z.string()) });
+const responseSchema = z.object({
+  value: z.optional(z.unknown()),
+  refusal: z.optional(z.string()),
+});
 
 export function writeLine(socket: Socket, value: unknown): void {
   socket.write(`${JSON.stringify(value)}\n`);

@@ -28,7 +28,12 @@ export function register(program: Command, shell: Shell): void {
     'sudo tendril pair take-over --accept-loss',
   ).action(async ({ acceptLoss }: { acceptLoss?: boolean }) => {
     if (!acceptLoss)
-      throw new HintedError('invalid_request', TAKEOVER_RISK, [], 'To continue, add --accept-loss.');
+      throw new HintedError(
+        'invalid_request',
+        TAKEOVER_RISK,
+        [],
+        'To continue, add --accept-loss.',
+      );
     await callAgent('takeOver', {}).catch(explainAbsence);
     shell.stdout.write('this box is taking over\n');
   });

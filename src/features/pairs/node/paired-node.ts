@@ -88,7 +88,11 @@ export class PairedNode {
 
   #waitUntil(timeoutMs: number, isMet: () => boolean): Promise<void> {
     const { signal } = this.#stopping;
-    return this.#changes.waitUntil(this.#components.clock, timeoutMs, () => signal.aborted || isMet());
+    return this.#changes.waitUntil(
+      this.#components.clock,
+      timeoutMs,
+      () => signal.aborted || isMet(),
+    );
   }
 
   async #watchAgent(): Promise<void> {
@@ -126,7 +130,9 @@ export class PairedNode {
     await this.#waitUntil(FIRST_CONTACT_MS, () => this.#session !== undefined && !!this.#state);
     const [session, secretHash] = [this.#session, this.#state?.secretHash];
     const hasChanged = () =>
-      this.#stopping.signal.aborted || session !== this.#session || secretHash !== this.#state?.secretHash;
+      this.#stopping.signal.aborted ||
+      session !== this.#session ||
+      secretHash !== this.#state?.secretHash;
     for (let pauseMs = RETRY_MS; !hasChanged(); pauseMs *= 2) {
       try {
         if (!session || !secretHash) throw new CodedError('unavailable', OFFLINE);

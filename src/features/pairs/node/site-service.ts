@@ -5,6 +5,7 @@ import { replaceProcess } from '../../../adapters/versions/replace-process.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import { isAnyAddress, parseListen } from '../../../server/up/listen.ts';
+import { allAddresses } from '../../../server/up/own-address.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { readBuiltInHardware } from '../../../services/enrolment/node/hardware.ts';
 import type { OwnPair, PairOperation } from '../api/routes.ts';
@@ -19,7 +20,6 @@ import { createBox, newSecret, RecordFile } from './box/record.ts';
 import { run } from './box/run.ts';
 import { FAILURE_FILE, homeOf, isPairedNode, RUN_FOLDER, readFailure } from './paths.ts';
 import { pairsInProcess } from './up.ts';
-import { allAddresses } from '../../../server/up/own-address.ts';
 
 /** Time for the response to be sent before the node stops. */
 const RESPONSE_MS = 200;
@@ -44,7 +44,9 @@ export class SiteService implements OwnPair {
     if (!isPairedNode()) return this.#preparePairing(order);
     const { offline, ...fixed } = order;
     const { pair } = await this.read();
-    const isSame = (fixed.address ?? pair?.address) === pair?.address && (fixed.bytes ?? pair?.bytes) === pair?.bytes;
+    const isSame =
+      (fixed.address ?? pair?.address) === pair?.address &&
+      (fixed.bytes ?? pair?.bytes) === pair?.bytes;
     if (!isSame)
       throw new CodedError('conflict', 'to change its address or its size, unpair the site first');
     return async () => offline && callAgent('configure', { offline });
@@ -83,7 +85,8 @@ export class SiteService implements OwnPair {
     const lan = findLan(address);
     const site = await this.#readSiteFacts(address, lan);
     const obstacles = [...findMachineObstacles(machine, bytes), ...findSiteObstacles(site, bytes)];
-    if (cable !== undefined && cable === lan) obstacles.push(`${cable} is its LAN, not a direct cable`);
+    if (cable !== undefined && cable === lan)
+      obstacles.push(`${cable} is its LAN, not a direct cable`);
     refuseObstacles(this.#components.core.state.name, obstacles);
     this.#requireStoppable();
     const box = createBox(await readBuiltInHardware(profile.serialFrom));
@@ -92,7 +95,8 @@ export class SiteService implements OwnPair {
       if (service.isPairing) throw new CodedError('conflict', 'the site is pairing');
       service.isPairing = true;
       mkdirSync(RUN_FOLDER, { recursive: true, mode: 0o700 });
-      for (const path of [FAILURE_FILE, join(homeOf(directory), 'mirror')]) rmSync(path, { force: true });
+      for (const path of [FAILURE_FILE, join(homeOf(directory), 'mirror')])
+        rmSync(path, { force: true });
       await RecordFile.create({
         ...box,
         settings: { directory, uid: profile.uid, address, bytes, cable, offline },
@@ -122,8 +126,12 @@ export class SiteService implements OwnPair {
       '--address': isOwn(profile.address),
     };
     const assignments = services.get(pairsInProcess).instances?.core.assignments ?? [];
-    const mounts = (await run('findmnt', '--list', '--noheadings', '--output', 'TARGET')).split('\n');
-    const links = readdirSync(directory, { withFileTypes: true }).filter((one) => one.isSymbolicLink());
+    const mounts = (await run('findmnt', '--list', '--noheadings', '--output', 'TARGET')).split(
+      '\n',
+    );
+    const links = readdirSync(directory, { withFileTypes: true }).filter((one) =>
+      one.isSymbolicLink(),
+    );
     // du also fails if a file vanishes meanwhile, and prints the size anyway.
     const usage = await run('sh', '-c', 'du -sxB1 "$0" || true', directory);
     return {

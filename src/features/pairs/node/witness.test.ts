@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { painter } from '../../../cli/output/painter.ts';
 import { must } from '../../../core/base/assert.ts';
 import type { PairStatus } from '../../../core/model/sites/pair.ts';
 import { apply } from '../../../core/orchestrator/state/apply.ts';
 import type { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
-import { painter } from '../../../cli/output/painter.ts';
 import { formatSite } from '../../../services/sites/cli/describe-site.ts';
 import { formatSites } from '../../../services/sites/cli/status-table.ts';
 import { TestTree } from '../../../services/sites/core/testing/tree.ts';

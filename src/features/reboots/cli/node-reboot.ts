@@ -79,7 +79,8 @@ export class NodeReboot {
       if (now && now.bootId !== before.bootId)
         throw new CodedError('conflict', `${this.#path} has been rebooted by other means`);
       hold = now?.hold;
-      if (now?.waitsFor && !waitsFor) this.#say(`waiting for ${printable(now.waitsFor)} to reboot first`);
+      if (now?.waitsFor && !waitsFor)
+        this.#say(`waiting for ${printable(now.waitsFor)} to reboot first`);
       if (now) waitsFor = now.waitsFor && printable(now.waitsFor);
       if (!now?.isLocked) return now?.isSettled === true;
       if (lockedPolls++ === 0) this.#say('waiting for an update lock, up to its update.maxLock');
@@ -92,14 +93,18 @@ export class NodeReboot {
   async #awaitReturn(before: RebootView): Promise<void> {
     const path = this.#path;
     this.#say('stopping its instances and rebooting');
-    await this.#waitUntil(() => 'has not come back', 1, async () => {
-      const now = await this.#send('status').catch(ignoreOutage);
-      if (now?.bootId !== before.bootId) return now !== null;
-      if (now.phase !== 'idle') return false;
-      const reason = printable(now.failure ?? 'the order was lost, or tendril restarted');
-      const hint = `The node resumes its instances. See its log: ${this.#components.transport.program} logs --node ${path}`;
-      throw new HintedError('conflict', `${path} did not reboot: ${reason}`, [], hint);
-    });
+    await this.#waitUntil(
+      () => 'has not come back',
+      1,
+      async () => {
+        const now = await this.#send('status').catch(ignoreOutage);
+        if (now?.bootId !== before.bootId) return now !== null;
+        if (now.phase !== 'idle') return false;
+        const reason = printable(now.failure ?? 'the order was lost, or tendril restarted');
+        const hint = `The node resumes its instances. See its log: ${this.#components.transport.program} logs --node ${path}`;
+        throw new HintedError('conflict', `${path} did not reboot: ${reason}`, [], hint);
+      },
+    );
 
     this.#say('is back, waiting for its instances');
     const problem = () => 'has rebooted, but some of its instances are not ready';
@@ -118,7 +123,11 @@ export class NodeReboot {
     return accept(rebootViewSchema, response);
   }
 
-  async #waitUntil(problem: () => string, times: number, holds: () => Promise<boolean>): Promise<void> {
+  async #waitUntil(
+    problem: () => string,
+    times: number,
+    holds: () => Promise<boolean>,
+  ): Promise<void> {
     for (let count = 0; count < times; count = (await holds()) ? count + 1 : 0) {
       await this.#components.fleet.sleep(POLL_MS);
       if (performance.now() - this.#startedMs > this.#init.timeoutMs)

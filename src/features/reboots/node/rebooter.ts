@@ -65,7 +65,12 @@ export class Rebooter {
         const uptimeMs = clock.elapsedMs() - this.#announcedAtMs;
         this.#waitsFor = (await callAgent('rebootStandby', { uptimeMs })) ?? undefined;
       }
-    } else if (order.step === 'reboot' && phase === 'announced' && !agent.core.locks.isAnyHeld && !this.#waitsFor)
+    } else if (
+      order.step === 'reboot' &&
+      phase === 'announced' &&
+      !agent.core.locks.isAnyHeld &&
+      !this.#waitsFor
+    )
       void this.#reboot(this.#requireCommand());
     return this.#report();
   }

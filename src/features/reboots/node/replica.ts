@@ -80,5 +80,10 @@ async function passStep(
     await user.recordAction({ action, subject: `node/${node}`, details });
   }
   const report = await send(step);
-  return { ...report, isLocked: isLocked || report.isLocked, isSettled: isSettled && !report.waitsFor, hold };
+  return {
+    ...report,
+    isLocked: isLocked || report.isLocked,
+    isSettled: isSettled && !report.waitsFor,
+    hold,
+  };
 }

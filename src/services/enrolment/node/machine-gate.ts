@@ -83,7 +83,8 @@ export class MachineGate {
     const holder = this.#holders.get(child);
     if (holder?.machine.uid === machine.uid && holder.machine.id !== machine.id) {
       // The box of a pair that has lost its role may still be connected. It is no copy.
-      const terms = machine.pair && holder.machine.pair ? machine.pair.epoch - holder.machine.pair.epoch : 0;
+      const terms =
+        machine.pair && holder.machine.pair ? machine.pair.epoch - holder.machine.pair.epoch : 0;
       const isAlive = terms <= 0 && (await holder.connection.probe());
       if (isAlive && terms < 0) return attempt.refuse();
       if ((this.#holders.get(child) ?? holder) !== holder) return this.admit(attempt);

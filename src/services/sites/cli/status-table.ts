@@ -61,7 +61,10 @@ function formatRows(sites: readonly SiteView[], { lineWidth, nowMs, paint }: Tab
     ]);
   });
   return formatTable(
-    { head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP', ...(hasPairs ? ['PAIR'] : [])], rows },
+    {
+      head: ['SITE', 'WANTED', 'RUNNING', 'HEALTH', 'LAST BACKUP', ...(hasPairs ? ['PAIR'] : [])],
+      rows,
+    },
     lineWidth,
   );
 }

@@ -10,7 +10,8 @@ type ServiceFacts = Pick<
   'name' | 'state' | 'ready' | 'wanted' | 'reason' | 'hold'
 >;
 
-interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices' | 'pair'> {
+interface SiteFacts
+  extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices' | 'pair'> {
   readonly services: readonly ServiceFacts[];
   readonly releases?: SiteView['releases'];
 }

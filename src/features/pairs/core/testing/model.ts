@@ -329,7 +329,11 @@ function faultMoves(world: World, options: ModelOptions): Move[] {
 
 function after(world: World, [, make]: Move, options: ModelOptions): World {
   const [one, other] = world.boxes;
-  const next: World = { ...world, boxes: [{ ...one }, { ...other }], witness: { ...world.witness } };
+  const next: World = {
+    ...world,
+    boxes: [{ ...one }, { ...other }],
+    witness: { ...world.witness },
+  };
   make(next);
   sell(next, options);
   return next;
@@ -394,7 +398,8 @@ export function explore(options: ModelOptions): Exploration {
         return { states: visits.size, trace: [...traceOf(visit), move[0], next.violation] };
       const fresh = () => ({ world: next, move: move[0], before: visit, sources: [] });
       const reached = visits.getOrInsertComputed(keyOf(next), fresh);
-      if (ordinary.includes(move) && !move[0].startsWith('the witness')) reached.sources.push(visit);
+      if (ordinary.includes(move) && !move[0].startsWith('the witness'))
+        reached.sources.push(visit);
     }
   }
   for (const { sources } of recovering) for (const source of sources) recovering.add(source);

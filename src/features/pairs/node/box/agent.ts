@@ -129,7 +129,8 @@ export class BoxAgent {
         this.#loggedProblem = '';
       } catch (error) {
         const problem = problemOf(error);
-        if (problem !== this.#loggedProblem) logger.warn({ problem }, 'a step has failed; retrying');
+        if (problem !== this.#loggedProblem)
+          logger.warn({ problem }, 'a step has failed; retrying');
         [this.#loggedProblem, waitMs] = [problem, RETRY_MS];
       }
       if (waitMs > 0) await this.#wake.wait(clock, waitMs);
@@ -152,7 +153,8 @@ export class BoxAgent {
       peer: report && partner && { ...report, id: partner.id, canServe },
       reachable: this.#findArbiter(report),
       intent: this.intent === 'unpair' ? 'serve' : isCutOff ? 'switch' : this.intent,
-      hadGap: this.#isRestarted || (term.arbiter.type === 'router' && this.arbitration.router.hadGap),
+      hadGap:
+        this.#isRestarted || (term.arbiter.type === 'router' && this.arbitration.router.hadGap),
       request: this.arbitration.request,
       hasWaited:
         mirror.isPrimary ||
@@ -362,6 +364,9 @@ export class BoxAgent {
     const { offline, software, witness } = report.shared;
     [this.witness, this.nodeSoftware] = [witness, software];
     if (offline !== settings.offline || !isEqual(report.shared.parent ?? parent, parent))
-      await file.change({ parent: report.shared.parent ?? parent, settings: { ...settings, offline } });
+      await file.change({
+        parent: report.shared.parent ?? parent,
+        settings: { ...settings, offline },
+      });
   }
 }

@@ -103,7 +103,7 @@ export class Arbitration {
     const { clock, logger, record, wake } = this.#components;
     const { arbiter, epoch } = term;
     let logged = '';
-    for (const sinceMs = clock.elapsedMs(); this.#asked === term; ) {
+    for (const sinceMs = clock.elapsedMs(); this.#asked === term;) {
       const asking =
         arbiter.type === 'parent'
           ? callWitness(record(), { term: { epoch, witness: arbiter.witness } })
@@ -149,7 +149,9 @@ async function callWitness(
   const ask = async (url: string) =>
     verdictSchema.parse(await call({ ...request, url, timeoutMs: CALL_MS })).verdict;
   // A request for a term can be repeated, so it does not wait for a dead replica to time out.
-  const attempts = question.term ? [() => Promise.any(urls.map(ask))] : urls.map((url) => () => ask(url));
+  const attempts = question.term
+    ? [() => Promise.any(urls.map(ask))]
+    : urls.map((url) => () => ask(url));
   for (const attempt of attempts)
     try {
       return await attempt();

@@ -60,7 +60,9 @@ export async function joinPair(
       await setLanAddress(lan, self.id, true);
       const socket = dialBox(lanAddressOf(inviter), 'invitation', secret);
       const peer = 'the token may have expired or been used, because the other box';
-      const welcome = welcomeSchema.parse(await exchange(socket, { type: 'join', box: self }, peer));
+      const welcome = welcomeSchema.parse(
+        await exchange(socket, { type: 'join', box: self }, peer),
+      );
       const own = { settings, self, privateKey, lan, device, setup: 'create' } as const;
       await RecordFile.create({ ...own, ...welcome });
       return logger.info({ partner: welcome.partner.name }, 'joined the pair');

@@ -43,7 +43,8 @@ export async function runAgent(context: AgentProcess): Promise<void> {
   const file = await RecordFile.read(directory);
   mkdirSync(RUN_FOLDER, { recursive: true, mode: 0o700 });
   await run('modprobe', '--all', 'drbd', 'loop');
-  const serve: AgentRequests['servePeer'] = (request, socket) => requests.servePeer(request, socket);
+  const serve: AgentRequests['servePeer'] = (request, socket) =>
+    requests.servePeer(request, socket);
   const agent = new BoxAgent({ clock, file, logger, serve }, { software, words });
   const requests = new AgentRequests({ agent, clock, file, logger, software });
   if (failure !== undefined) agent.failUpgrade(failure.split(' ', 1)[0] ?? '', failure);
@@ -102,7 +103,9 @@ class AgentLife {
     };
     process.on('SIGTERM', stop).on('SIGINT', stop);
     // With a failed disk, the rules let the other box take over.
-    await agent.mirror.open().catch((error: unknown) => this.#fail('cannot attach the disk', error));
+    await agent.mirror
+      .open()
+      .catch((error: unknown) => this.#fail('cannot attach the disk', error));
     await agent.peer.start();
     for (;;) {
       await agent.runUntil((facts) => this.#isInterrupted(facts));
@@ -119,7 +122,10 @@ class AgentLife {
 
   #isInterrupted({ mirror, self, term }: AgentFacts): boolean {
     if (this.#isStopping || this.#requests.isLeaving) return true;
-    if (term.active === self) return this.#agent.intent === 'unpair' && !isOpen(term) && mirror.mayWriteAlone && !mirror.isFrozen;
+    if (term.active === self)
+      return (
+        this.#agent.intent === 'unpair' && !isOpen(term) && mirror.mayWriteAlone && !mirror.isFrozen
+      );
     this.#fetchWantedVersion();
     return this.#upgrade?.isReady === true && this.#agent.peer.report !== null;
   }

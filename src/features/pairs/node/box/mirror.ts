@@ -216,7 +216,15 @@ export class Mirror {
 
   /** Not that of a mount, or a read-only one with which a person looks at a diverged copy. */
   async #findLoop(): Promise<string | undefined> {
-    const list = await run('losetup', '-n', '--raw', '-O', 'NAME,RO,AUTOCLEAR', '--associated', this.backing);
+    const list = await run(
+      'losetup',
+      '-n',
+      '--raw',
+      '-O',
+      'NAME,RO,AUTOCLEAR',
+      '--associated',
+      this.backing,
+    );
     return /^(\S{1,64}) 0 0$/m.exec(list)?.[1];
   }
 
@@ -235,7 +243,16 @@ export class Mirror {
   async #mountPartition(): Promise<void> {
     const { device } = this.#record;
     if (device && !(await succeeds('mountpoint', '--quiet', this.#folder)))
-      await run('mount', '--mkdir', '-t', 'ext4', '-o', 'noatime', `LABEL=${this.#label}`, this.#folder);
+      await run(
+        'mount',
+        '--mkdir',
+        '-t',
+        'ext4',
+        '-o',
+        'noatime',
+        `LABEL=${this.#label}`,
+        this.#folder,
+      );
   }
 
   /** Direct I/O syncs a request at once instead of page by page, and needs no free memory. */

@@ -103,7 +103,14 @@ async function createMountPoint(directory: string): Promise<string> {
 
 /** The copy of the disk's reserve would be sparse, so the node has to make a new one. */
 async function copy(source: string, target: string): Promise<void> {
-  await run(...RSYNC, '--delete', '--exclude=/lost+found', '--exclude=/reserve', `${source}/`, target);
+  await run(
+    ...RSYNC,
+    '--delete',
+    '--exclude=/lost+found',
+    '--exclude=/reserve',
+    `${source}/`,
+    target,
+  );
   await forgetOrigin(join(target, 'documents'));
   await run('sync', '--file-system', target);
 }

@@ -30,7 +30,9 @@ const reportSchema = z.object({
   seesRouter: z.boolean(),
   software: z.string(),
   /** Why the agent's latest upgrade has failed. */
-  upgradeFailure: z.optional(z.object({ version: z.string(), problem: z.string(), atMs: z.number() })),
+  upgradeFailure: z.optional(
+    z.object({ version: z.string(), problem: z.string(), atMs: z.number() }),
+  ),
   /** What the standby takes from the active box. */
   shared: z.object({
     offline: settingsSchema.shape.offline,
@@ -153,7 +155,11 @@ export class PeerLink {
   }
 
   request(request: PeerRequest): Promise<unknown> {
-    return exchange(this.#dial(), request, this.#components.record().partner?.name ?? 'the partner');
+    return exchange(
+      this.#dial(),
+      request,
+      this.#components.record().partner?.name ?? 'the partner',
+    );
   }
 
   /** The tar archive of a version that the other box has in its data directory. */

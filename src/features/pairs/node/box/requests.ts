@@ -117,7 +117,8 @@ export class AgentRequests {
   switch(): void {
     const { agent, clock } = this.#components;
     const { problem, state } = this.#requireIdle();
-    if (state !== 'mirrored' || !agent.facts().peer?.canServe) refuse(`the site is ${state}: ${problem}`);
+    if (state !== 'mirrored' || !agent.facts().peer?.canServe)
+      refuse(`the site is ${state}: ${problem}`);
     agent.intent = 'switch';
     const giveUp = () => {
       if (agent.intent !== 'switch') return;
@@ -142,7 +143,12 @@ export class AgentRequests {
       standbyProblem: report ? agent.obstacleOf(report) || report.callProblem : '',
       witnessProblem: this.#witnessProblem,
     });
-    const operations = { serve: undefined, stop: undefined, switch: 'switching', unpair: 'unpairing' } as const;
+    const operations = {
+      serve: undefined,
+      stop: undefined,
+      switch: 'switching',
+      unpair: 'unpairing',
+    } as const;
     const operation = setup ? 'pairing' : operations[agent.intent];
     const { address, bytes, offline } = settings;
     return {
@@ -161,7 +167,11 @@ export class AgentRequests {
     const { agent, file } = this.#components;
     const { active, problem, standby, state, takeover } = this.#view();
     const status = { state, active, standby, takeover, problem };
-    return { status, secretHash: hashSecret(file.current.secret), wantsQuiet: agent.node.wantsQuiet };
+    return {
+      status,
+      secretHash: hashSecret(file.current.secret),
+      wantsQuiet: agent.node.wantsQuiet,
+    };
   }
 
   #requireIdle(): PairView {
@@ -215,8 +225,11 @@ export class AgentRequests {
     const { mirror, peer } = agent.facts();
     if (mirror.isPrimary && !mirror.isFrozen) refuse('this box is active already');
     if (!isComplete(mirror.disk))
-      refuse(`this box has no whole copy: ${mirror.disk === 'failed' ? 'its disk has failed' : 'a resync was interrupted'}`);
-    if (peer?.hasGoodDisk || mirror.isPeerPrimary) refuse('the other box is running; switch it off first');
+      refuse(
+        `this box has no whole copy: ${mirror.disk === 'failed' ? 'its disk has failed' : 'a resync was interrupted'}`,
+      );
+    if (peer?.hasGoodDisk || mirror.isPeerPrimary)
+      refuse('the other box is running; switch it off first');
     if (isTaken) refuse(`another machine has ${settings.address}; switch the other box off first`);
     await agent.force();
   }
@@ -228,12 +241,16 @@ export class AgentRequests {
     const isUpgraded = () => !isNewer(version, agent.peer.report?.software ?? '0.0.0');
     const findFailure = () => {
       const failure = agent.peer.report?.upgradeFailure;
-      return failure?.version === version && !isEqual(failure, earlier) ? failure.problem : undefined;
+      return failure?.version === version && !isEqual(failure, earlier)
+        ? failure.problem
+        : undefined;
     };
     if (!isUpgraded()) await agent.peer.request({ type: 'upgrade', version });
     await agent.rounds.waitUntil(clock, UPGRADE_MS, () => isUpgraded() || !!findFailure());
     if (!isUpgraded())
-      refuse(`on the standby ${file.current.partner?.name}: ${findFailure() ?? 'it has not come back'}`);
+      refuse(
+        `on the standby ${file.current.partner?.name}: ${findFailure() ?? 'it has not come back'}`,
+      );
   }
 
   async #rebootStandby(uptimeMs: number): Promise<string | null> {

@@ -11,7 +11,12 @@ import type { Logger } from '../../../../ports/logger.ts';
 import { AGENT_VARIABLE, homeOf, recordFileOf } from '../paths.ts';
 
 const STRING = { type: 'string' } as const;
-const OPTIONS = { 'pair-device': STRING, 'serial-from': STRING, token: STRING, 'token-file': STRING };
+const OPTIONS = {
+  'pair-device': STRING,
+  'serial-from': STRING,
+  token: STRING,
+  'token-file': STRING,
+};
 
 /** Resolves to the exit code. */
 export async function startBox(
