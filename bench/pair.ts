@@ -3,14 +3,14 @@
  *
  * Two boxes run Debian, the real package and a Compose project with Postgres, in QEMU without KVM.
  * A till on the host sells ten times a second. Emulation makes Node about 35 times slower, so a
- * failover is compared with a plain start of the same site in the same guest, from `systemctl start`
- * to the first sale. The goal of 10 s more than that leaves 5 s of 15 for a start on real hardware.
+ * failover is compared with a plain start of the same site in the same guest, from the start of the
+ * unit to the first sale. The goal of 10 s more leaves 5 s of 15 for a start on real hardware.
  *
  * Each seeded round is a power cut or a partition, ends when the pair is mirrored again, and then
  * compares the database with the sales that the till saw acknowledged.
  *
  * For commits, the till sells without a pause. Bare DRBD is the same Postgres on the same devices,
- * with Tendril stopped on both boxes: first still inside WireGuard, and then directly on the LAN.
+ * with Tendril stopped on both boxes: first still inside WireGuard, then directly on the LAN.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '../src/core/base/prng.ts';

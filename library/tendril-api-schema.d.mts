@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 2e9c133f0ed997db3c0244cdb34f4ed0d4a1dbc61db19d6a43b3f0a9dec860cc
+// 01b3b83cd8ac30a897498d428152d918c0dda858af1fd6182d2a9dde093ba6ab
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -1131,6 +1131,41 @@ export interface paths {
      * @description Read bootId with status, repeat announce until isSettled stays true and isLocked false, and send reboot.
      */
     post: operations["rebootNode"];
+  };
+  "/v1/pair": {
+    /** Returns the current state of this site's pair */
+    get: operations["getPair"];
+    /**
+     * Stops this site once to move its data into a mirror, or changes a pair's `offline`
+     * @description Returns before the site stops. Poll getPair until `operation` is absent.
+     */
+    put: operations["pairSite"];
+    /** Stops this site once to end its pair, and erases the standby */
+    delete: operations["unpairPair"];
+  };
+  "/v1/pair/token": {
+    /** Returns the token with which a box becomes the standby, in place of a dead one */
+    post: operations["createPairToken"];
+  };
+  "/v1/pair/switch": {
+    /** Stops this site, and starts it on the standby */
+    post: operations["switchPair"];
+  };
+  "/v1/pair/discard": {
+    /** Overwrites the standby's diverged copy */
+    post: operations["discardPair"];
+  };
+  "/v1/pairs/{name}/takeover": {
+    /** Lets the box of a pair that is waiting for a person take over, accepting a loss */
+    post: operations["forceTakeover"];
+  };
+  "/v1/witness": {
+    /** Tells a box of a pair, which sends its secret, whether it may continue alone */
+    post: operations["askWitness"];
+  };
+  "/v1/children/pair": {
+    /** Makes this orchestrator the witness of the pair at a site */
+    put: operations["registerPair"];
   };
   "/v1/plan": {
     /**
@@ -4897,7 +4932,7 @@ export interface components {
       downloadRate?: number;
       monthlyBudget?: number;
     };
-    Shared_6682dae7: {
+    Shared_68dabb25: {
       name: string;
       labels: {
         [key: string]: string;
@@ -4939,6 +4974,14 @@ export interface components {
           reason: string;
         };
       }[];
+      pair?: {
+        state: "mirrored" | "resyncing" | "alone" | "diverged";
+        sinceMs: number;
+        active: string;
+        standby: string | null;
+        takeover: "parent" | "router" | "manual";
+        problem: string;
+      };
       /** @default [] */
       releases: {
         kind: "Application" | "Service";
@@ -10889,7 +10932,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_6682dae7"][];
+            items: components["schemas"]["Shared_68dabb25"][];
             next?: string;
           };
         };
@@ -10912,7 +10955,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_6682dae7"];
+          "application/json": components["schemas"]["Shared_68dabb25"];
         };
       };
       default: {
@@ -15334,7 +15377,7 @@ export interface operations {
           "application/json": {
             items: {
               id: string;
-              type: "ServiceDown" | "UpdateFailed" | "UpdateUnconfirmed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
+              type: "ServiceDown" | "UpdateFailed" | "UpdateUnconfirmed" | "TaskFailed" | "SiteOffline" | "NodeOffline" | "NodeFault" | "NodeWarning" | "SiteTraffic" | "NodeTraffic" | "DataUnprotected" | "DataEmptied" | "BackupOverdue" | "BackupVerifyFailed" | "OrchestratorBackupFailed" | "GitSyncFailed" | "CertificateFailed" | "SiteUnmirrored" | "SiteContested" | "SiteCloned" | "NodeCloned" | "SiteMoved" | "NodeMoved" | "Declared";
               severity: "critical" | "warning";
               kind: "service" | "application" | "task" | "site" | "node" | "orchestrator" | "alert";
               name: string;
@@ -18140,12 +18183,240 @@ export interface operations {
             isLocked: boolean;
             phase: "idle" | "announced" | "stopping";
             failure?: string;
+            waitsFor?: string;
             unready: string[];
             isSettled: boolean;
             hold?: {
               reason: string;
               untilMs?: number;
             };
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  getPair: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            pair: {
+              state: "mirrored" | "resyncing" | "alone" | "diverged";
+              active: string;
+              standby: string | null;
+              takeover: "parent" | "router" | "manual";
+              problem: string;
+              address: string;
+              bytes: number;
+              offline: "manual" | "router";
+              percent?: number;
+              operation?: "pairing" | "switching" | "unpairing";
+            } | null;
+            box?: number;
+            failure?: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  pairSite: {
+    parameters: {
+      query?: {
+        dryRun?: string;
+      };
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          address?: string;
+          bytes?: number;
+          device?: string;
+          cable?: string;
+          offline?: "manual" | "router";
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  unpairPair: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  createPairToken: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            token: string;
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  switchPair: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  discardPair: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": Record<string, never>;
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  forceTakeover: {
+    parameters: {
+      query?: never;
+      path: {
+        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        name: string;
+      };
+    };
+    requestBody?: never;
+    responses: {
+      200: {
+        content: {
+          "application/json": components["schemas"]["Outcome"];
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  askWitness: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          site: string;
+          secret: string;
+          box: number;
+          name: string;
+          term?: {
+            epoch: number;
+            witness: string;
+          };
+          isWaiting?: boolean;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            verdict: "granted" | "denied" | "forced" | "none";
+          };
+        };
+      };
+      default: {
+        content: {
+          "application/json": components["schemas"]["Error"];
+        };
+      };
+    };
+  };
+  registerPair: {
+    parameters: {
+      query?: never;
+      path?: never;
+    };
+    requestBody: {
+      content: {
+        "application/json": {
+          secretHash: string;
+        };
+      };
+    };
+    responses: {
+      200: {
+        content: {
+          "application/json": {
+            witness: string;
           };
         };
       };
@@ -19215,6 +19486,14 @@ export interface operations {
                         key: string;
                         isRevoked: boolean;
                       }[];
+                      pair?: {
+                        state: "mirrored" | "resyncing" | "alone" | "diverged";
+                        sinceMs: number;
+                        active: string;
+                        standby: string | null;
+                        takeover: "parent" | "router" | "manual";
+                        problem: string;
+                      };
                     };
                   }[];
                   gone: string[];

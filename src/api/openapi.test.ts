@@ -88,6 +88,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/children/instances/{id}/objects',
     '/v1/children/instances/{id}/objects/{key}',
     '/v1/children/objects/{key}',
+    '/v1/children/pair',
     '/v1/children/telemetry',
     '/v1/enrol',
     '/v1/formation',
@@ -100,6 +101,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/join',
     '/v1/renew',
     '/v1/renew/confirm',
+    '/v1/witness',
   ]);
 });
 

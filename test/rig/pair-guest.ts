@@ -27,7 +27,7 @@ const PACKAGES = [
 ];
 
 /** The second serial port takes a command on each line, and returns its exit code and output. */
-const COMMAND_LOOP = String.raw`stty raw -echo; echo ready
+const COMMAND_LOOP = `stty raw -echo; echo ready
 while read -r id line; do
   { out=$(echo "$line" | base64 -d | sh -e 2>&1); echo "$id $? $(echo "$out" | base64 -w0)"; } </dev/null &
 done`;
@@ -59,13 +59,13 @@ const SWITCH_ROOT = `ip address flush eth0; ip address add $ADDRESS/24 dev eth0
   mkdir /new; mount -t ext4 /dev/vda /new; mount -t ext4 -o ro /dev/vdb /new/usr/lib/tendril
   mount --move /dev /new/dev; exec switch_root /new /lib/systemd/systemd`;
 
-export interface GuestFiles extends LinuxGuest {
+export interface BoxFiles extends LinuxGuest {
   /** The package of Tendril, and a disk with its content. */
   readonly tarball: string;
   readonly programDisk: string;
 }
 
-export async function buildGuestFiles(folder: string): Promise<GuestFiles> {
+export async function buildGuestFiles(folder: string): Promise<BoxFiles> {
   const fetch = [join(PROGRAM, '../../scripts/fetch-guest-kernel.sh'), join(CACHE, 'full-kernel')];
   const kernel = (await run('sh', [...fetch, 'all'])).stdout.trim();
   if (!existsSync(SYSTEM_DISK)) {
@@ -87,7 +87,7 @@ export interface PairGuestInit {
   readonly name: string;
   readonly address: string;
   readonly folder: string;
-  readonly files: GuestFiles;
+  readonly files: BoxFiles;
   /** The start of a command that runs in the namespace of the LAN. */
   readonly inLan: readonly string[];
 }

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import type { PairView } from '../../src/features/pairs/core/schema.ts';
-import { buildGuestFiles, type GuestFiles, PairGuest } from './pair-guest.ts';
+import { buildGuestFiles, type BoxFiles, PairGuest } from './pair-guest.ts';
 import { buildPostgresImage, POSTGRES_DATA } from './postgres-image.ts';
 import { PROGRAM } from './tendril-process.ts';
 import { until } from './until.ts';
@@ -34,7 +34,7 @@ volumes: { pgdata: {} }
 
 export class PairShop {
   folder = '';
-  files!: GuestFiles;
+  files!: BoxFiles;
   readonly boxes: PairGuest[] = [];
   /** The acknowledged sales, and when the last one was. */
   readonly sales: number[] = [];

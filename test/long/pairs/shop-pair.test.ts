@@ -3,7 +3,6 @@
  * the time. Each test continues from the previous one, and ends with every acknowledged sale.
  */
 import { readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { changePackage } from '../../rig/packages.ts';
 import type { PairGuest } from '../../rig/pair-guest.ts';
@@ -101,7 +100,7 @@ test(
   OPTIONS,
   async () => {
     const [active, standby] = await shop.untilMirrored();
-    // The host keeps what the guest's drive has cached, so only the flushes show that it is durable.
+    // The host keeps what the guest's drive has cached, so only flushes show that it is durable.
     const flushes = async () =>
       Number((await standby.sh('cat /sys/block/vda/stat')).split(/ +/)[15]);
     const [before, sold] = [await flushes(), shop.sales.length];
@@ -208,8 +207,7 @@ test(
     const [active, standby] = await shop.untilMirrored();
     await shop.setUplink(false);
     await shop.setCable(standby, false);
-    await delay(6_000);
-    expect(isQuiet(Date.now() - 5_000)()).toBe(true);
+    await throughout('writes are frozen', isQuiet(Date.now() + 1_000), 8_000);
     expect(await active.sh('tendril pair status')).toContain(`${standby.name} does not respond`);
     await active.sh(`tendril ${fromGuide('tendril pair take-over --accept-loss')}`);
     await shop.untilSale();
@@ -217,6 +215,18 @@ test(
     expect((await shop.untilMirrored())[0]).toBe(active);
   },
 );
+
+test('the standby takes over when the disk of the active box hangs', OPTIONS, async () => {
+  const [active, standby] = await shop.untilMirrored();
+  const { boots } = active;
+  // A full system disk must not keep the standby from recording its term.
+  await standby.sh('fallocate -l 9G /full || true; cat /dev/zero >>/full || true', WAIT_MS);
+  await active.sh('fsfreeze --freeze /');
+  await active.untilBooted(boots + 1);
+  await shop.untilSale();
+  await standby.sh('rm /full');
+  expect((await shop.untilMirrored())[0]).toBe(standby);
+});
 
 test('an upgrade takes the standby first', OPTIONS, async () => {
   const [active, standby] = await shop.untilMirrored();

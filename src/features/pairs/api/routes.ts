@@ -134,9 +134,8 @@ function addOperations(api: Api, load: () => Promise<OwnPair>): void {
       schema: { operationId: `${operation}Pair`, summary, tags, response: accepted },
       config: operation === 'switch' ? { permission: 'nodes.write', errors } : asRoot,
       handler: async (request) => {
-        // Recorded first, because the node is about to stop.
-        await audit(request, operation);
         await (await load()).begin(operation);
+        await audit(request, operation);
         return {};
       },
     });

@@ -34,6 +34,7 @@ interface CommonFlags {
 interface PairFlags extends CommonFlags, Omit<PairOrder, 'bytes'> {
   readonly size?: number;
   readonly discardStandby?: boolean;
+  readonly dryRun?: boolean;
 }
 
 export function register(group: Command, shell: Shell): void {
@@ -78,6 +79,7 @@ export function register(group: Command, shell: Shell): void {
         'who allows a takeover without the uplink (default: manual)',
       ).choices(OFFLINE_MODES),
     )
+    .option('--dry-run', 'only check that the site can be paired')
     .option('--discard-standby', "overwrite the standby's copy after the copies have diverged");
   add<CommonFlags & { acceptLoss?: boolean }>(
     'switch',
@@ -98,7 +100,8 @@ export function register(group: Command, shell: Shell): void {
 
 function sizeOption(text: string): number {
   const bytes = parseBytes(text);
-  if (!bytes) throw new InvalidArgumentError('Expected a size such as 32Gi.');
+  if (!bytes || bytes < 2 ** 20)
+    throw new InvalidArgumentError('Expected a size with a unit, such as 32Gi.');
   return bytes;
 }
 
@@ -106,6 +109,10 @@ async function pair(site: PairedSite, flags: PairFlags): Promise<void> {
   const { address, cable, device, discardStandby, offline, size: bytes } = flags;
   const body: PairOrder = { address, bytes, cable, device, offline };
   const before = (await site.read()).pair;
+  if (flags.dryRun) {
+    await site.send('PUT', '/v1/pair?dryRun=true', body);
+    return site.say(before ? 'is paired already' : 'can be paired');
+  }
   if (discardStandby) {
     await site.confirm(`Everything that only ${before?.standby ?? 'the standby'} has is lost.`);
     await site.send('POST', '/v1/pair/discard');
@@ -132,12 +139,16 @@ async function switchBoxes(site: PairedSite): Promise<void> {
   if (pair?.state === 'mirrored')
     await site.confirm(`${site.name} stops on ${pair.active}, and starts on ${pair.standby}.`);
   await site.send('POST', '/v1/pair/switch');
-  await site.waitUntil('has not switched', (now) => now.box !== box);
+  const isOver = (now: PairResponse) => now.box !== box || !(now.pair?.operation || now.failure);
+  if ((await site.waitUntil('has not switched', isOver)).box === box)
+    throw new CodedError('conflict', `${site.name} has started again on the same box; see its log`);
   await site.waitUntilReady();
 }
 
 async function takeOver(site: PairedSite): Promise<void> {
-  if ((await site.view()).state === 'online')
+  const { pair, state } = await site.view();
+  if (state === 'online' && !pair) throw new CodedError('conflict', `${site.name} is not paired`);
+  if (state === 'online')
     throw new CodedError('conflict', `${site.name} is running; switch it without --accept-loss`);
   await site.confirm(`Continue only if the active box of ${site.name} is off. ${TAKEOVER_RISK}`);
   await site.sendToParent('POST', `/v1/pairs/${site.encodedName}/takeover`);
@@ -154,7 +165,9 @@ async function unpair(site: PairedSite): Promise<void> {
     `${pair.address} goes away, so the tills have to use the address of that box.`,
   );
   await site.send('DELETE', '/v1/pair');
-  const { failure } = await site.waitUntil('has not finished unpairing', (now) => !now.pair);
+  const isOver = (now: PairResponse) => !now.pair || !(now.pair.operation || now.failure);
+  const { failure, pair: left } = await site.waitUntil('has not finished unpairing', isOver);
+  if (left) throw new CodedError('conflict', `${site.name} was interrupted, and is still paired`);
   if (failure) site.shell.stderr.write(`warning: ${printable(failure)}\n`);
   await site.waitUntilReady();
 }

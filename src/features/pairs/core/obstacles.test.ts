@@ -4,20 +4,31 @@ import { listUnmirroredFolders } from './folders.ts';
 import {
   findMachineObstacles,
   findSiteObstacles,
-  type MachineFacts,
+  type BoxMachine,
   type SiteFacts,
 } from './obstacles.ts';
 
 const GIB = 2 ** 30;
-const machine: MachineFacts = {
-  ...{ isRoot: true, kernel: '6.1.0', missingPackages: [], missingModules: [], drbd: null },
-  ...{ containerProblem: null, missingCable: null },
+const machine: BoxMachine = {
+  isRoot: true,
+  kernel: '6.1.0',
+  missingPackages: [],
+  missingModules: [],
+  drbd: null,
+  containerProblem: null,
+  missingCable: null,
   storage: { type: 'file', folder: '/var/lib', bytes: 40 * GIB },
 };
 const device = { type: 'device', path: '/dev/sdb1', bytes: 32 * GIB, content: '' } as const;
 const site: SiteFacts = {
-  ...{ hasParent: true, replicas: 1, hasExternalLog: false, usesEngine: false },
-  ...{ ownAddressFlags: [], foldersOutside: [], detours: [], usedBytes: GIB },
+  hasParent: true,
+  replicas: 1,
+  hasExternalLog: false,
+  usesEngine: false,
+  ownAddressFlags: [],
+  foldersOutside: [],
+  detours: [],
+  usedBytes: GIB,
   address: { text: '192.168.1.10/24', isOnLan: true, isTaken: false },
 };
 
@@ -27,7 +38,7 @@ test('a suitable box has no obstacle', () => {
   expect(findSiteObstacles(site, 32 * GIB)).toEqual([]);
 });
 
-test.each<[Partial<MachineFacts>, string]>([
+test.each<[Partial<BoxMachine>, string]>([
   [{ missingModules: ['drbd'] }, 'its kernel lacks the module drbd'],
   [{ missingPackages: ['drbd-utils', 'rsync'] }, 'apt install drbd-utils rsync'],
   [{ drbd: { version: '9.2.1', isInUse: false } }, 'DRBD 9.2.1 instead of 8.4'],

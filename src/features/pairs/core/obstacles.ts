@@ -2,7 +2,7 @@
 import { listNames } from '../../../core/base/list-names.ts';
 import { pairLimits } from './limits.ts';
 
-export interface MachineFacts {
+export interface BoxMachine {
   readonly isRoot: boolean;
   /** Such as `6.1.0-41-amd64`. */
   readonly kernel: string;
@@ -24,7 +24,7 @@ export interface MachineFacts {
       };
 }
 
-export function findMachineObstacles(facts: MachineFacts, bytes: number): string[] {
+export function findMachineObstacles(facts: BoxMachine, bytes: number): string[] {
   const { containerProblem, drbd, missingCable, missingModules, missingPackages, storage } = facts;
   if (!facts.isRoot) return ['Tendril does not run as root'];
   return [
@@ -41,7 +41,7 @@ export function findMachineObstacles(facts: MachineFacts, bytes: number): string
   ].filter((obstacle) => typeof obstacle === 'string');
 }
 
-function findStorageObstacle(storage: MachineFacts['storage'], bytes: number): string | null {
+function findStorageObstacle(storage: BoxMachine['storage'], bytes: number): string | null {
   const has = formatSize(storage.bytes);
   if (storage.type === 'file') {
     const needed = bytes + pairLimits.pairSpareBytes;
@@ -81,7 +81,7 @@ export function findSiteObstacles(facts: SiteFacts, bytes: number): string[] {
     facts.usesEngine &&
       'it uses Docker or Podman, whose data is outside the mirror; start it with --containers builtin',
     ownAddressFlags.length > 0 &&
-      `${listNames(ownAddressFlags)} names an address that the other box will not have`,
+      `tendril up runs with this box's own address in ${listNames(ownAddressFlags)}, which the other box will not have`,
     foldersOutside.length > 0 &&
       `these writable host folders would not be mirrored, so use volumes: ${listNames(foldersOutside)}`,
     detours.length > 0 && `its data directory continues on another disk at ${listNames(detours)}`,

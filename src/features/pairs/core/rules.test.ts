@@ -67,12 +67,23 @@ describe('a box', () => {
     facts: Partial<BoxFacts>,
     mirror: Partial<BoxFacts['mirror']> = {},
   ): BoxFacts => ({
-    ...{ self: 2, term: open, peer: null, reachable: parent, intent: 'serve' },
-    ...{ hadGap: false, request: 'none', hasWaited: true },
+    self: 2,
+    term: open,
+    peer: null,
+    reachable: parent,
+    intent: 'serve',
+    hadGap: false,
+    request: 'none',
+    hasWaited: true,
     ...facts,
     mirror: {
-      ...{ link: 'off', disk: 'good', isPrimary: false, mayWriteAlone: false },
-      ...{ isPeerCurrent: false, isPeerPrimary: false, ...mirror },
+      link: 'off',
+      disk: 'good',
+      isPrimary: false,
+      mayWriteAlone: false,
+      isPeerCurrent: false,
+      isPeerPrimary: false,
+      ...mirror,
     },
   });
   const linked = { link: 'connected', isPeerCurrent: true } as const;
@@ -98,7 +109,17 @@ describe('a box', () => {
   test('hands over when its own disk has failed while it is the owner', () => {
     const facts = { self: 1, term: owned, peer: { ...peer, id: 2, term: owned } };
     const mirror = { ...linked, disk: 'failed', isPrimary: true } as const;
-    expect(nextStep(factsOf(facts, mirror))).toEqual({ do: 'demote' });
+    expect(nextStep(factsOf(facts, mirror))).toEqual({ do: 'allowAlone' });
+    expect(nextStep(factsOf(facts, { ...mirror, mayWriteAlone: true }))).toEqual({ do: 'demote' });
+  });
+
+  test('compares its disk with that of a living partner before it starts again as the owner', () => {
+    const facts = { self: 1, term: owned, hadGap: true, hasWaited: false };
+    const heard = { ...facts, peer: { ...peer, id: 2, term: owned, isLinked: false } };
+    const mayWriteAlone = true;
+    expect(nextStep(factsOf(facts, { mayWriteAlone }))).toEqual({ do: 'promote' });
+    expect(nextStep(factsOf(heard, { mayWriteAlone }))).toEqual({ do: 'connect' });
+    expect(nextStep(factsOf(heard, { ...linked, mayWriteAlone, disk: 'outdated' }))).toBeNull();
   });
 
   test('asks to own the term once the parent is unreachable, and the standby yields', () => {

@@ -68,7 +68,7 @@ export interface BoxFacts {
   readonly hadGap: boolean;
   /** This box's request for the next term. It is forgotten with each new term. */
   readonly request: 'none' | 'pending' | 'granted' | 'denied';
-  /** Whether the box has been in doubt for long enough to ask. The standby waits longer. */
+  /** Whether the box has waited long enough for the mirror to connect. A standby waits longer. */
   readonly hasWaited: boolean;
 }
 
@@ -104,16 +104,22 @@ function stepOfOwner(facts: BoxFacts): BoxStep | null {
     mirror.mayWriteAlone
       ? { do: 'forbidAlone' }
       : { do: 'record', term: { epoch: term.epoch + 1, active, arbiter: reachable } };
-  if (partner !== null && (intent === 'switch' || mirror.disk === 'failed'))
-    return mirror.isPrimary ? { do: 'demote' } : startTerm(partner);
-  if (partner !== null && intent === 'serve' && mirror.isPrimary && reachable.type !== 'active')
-    return startTerm(self);
+  const isLeaving = partner !== null && (intent === 'switch' || mirror.disk === 'failed');
+  if (isLeaving && !mirror.isPrimary) return startTerm(partner);
+  const isOpening = !isLeaving && intent === 'serve' && reachable.type !== 'active';
+  if (partner !== null && isOpening && mirror.isPrimary) return startTerm(self);
+  // Also before a demotion, which takes a while and would hang if the other box died meanwhile.
   if (!mirror.mayWriteAlone) return { do: 'allowAlone' };
-  // Promoting before connecting makes this disk the source of any resync. Only a person can have
-  // made a box with an outdated disk the owner.
-  if (!mirror.isPrimary && !mirror.isPeerPrimary && isComplete(mirror.disk) && intent !== 'stop')
-    return { do: 'promote' };
+  if (isLeaving) return { do: 'demote' };
+  if (!mirror.isPrimary && intent !== 'stop' && mayStart(facts)) return { do: 'promote' };
   return mirror.link === 'off' ? { do: 'connect' } : null;
+}
+
+function mayStart({ hadGap, hasWaited, mirror, peer }: BoxFacts): boolean {
+  if (mirror.link === 'connected') return mirror.disk === 'good' && !mirror.isPeerPrimary;
+  // If this disk has failed for a while before a restart, only DRBD's handshake shows it. Only a
+  // person can have made a box with an outdated disk the owner.
+  return isComplete(mirror.disk) && !(hadGap && peer && !hasWaited);
 }
 
 function stepInOpenTerm(facts: BoxFacts): BoxStep | null {
@@ -179,7 +185,7 @@ export function isComplete(disk: DiskState): boolean {
 }
 
 /** Two terms have the same epoch only if both boxes have claimed it. */
-function outranks(one: Term, other: Term): boolean {
+export function outranks(one: Term, other: Term): boolean {
   return one.epoch === other.epoch ? one.active < other.active : one.epoch > other.epoch;
 }
 
@@ -193,12 +199,12 @@ function isSameArbiter(one: Arbiter, other: Arbiter): boolean {
 }
 
 /** The latest grant of a witness. `epoch` is that of the open term that it has ended. */
-export interface Grant {
+export interface TermGrant {
   readonly epoch: number;
   readonly box: BoxId;
 }
 
 /** The witness's rule: the first box to ask gets the next term, and the decision is repeated. */
-export function grantTerm(latest: Grant | undefined, asked: Grant): Grant {
+export function grantTerm(latest: TermGrant | undefined, asked: TermGrant): TermGrant {
   return latest && latest.epoch >= asked.epoch ? latest : asked;
 }

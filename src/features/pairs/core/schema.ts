@@ -9,8 +9,11 @@ export const OFFLINE_MODES = ['manual', 'router'] as const;
 export const pairOrderSchema = z.strictObject({
   /** The floating address with its prefix length. Needed unless the site is paired already. */
   address: z.optional(
-    boundedString(18).check(
-      z.refine(isHostAddress, 'expected an address with its prefix, such as 192.168.1.10/24'),
+    boundedString(64).check(
+      z.refine(
+        isHostAddress,
+        "expected one host's IPv4 address with a prefix length, as in 192.168.1.10/24",
+      ),
     ),
   ),
   /** The size of a file for the mirror. */
@@ -64,5 +67,7 @@ export const witnessCallSchema = z.object({
 });
 export type WitnessCall = z.output<typeof witnessCallSchema>;
 
-export const verdictSchema = z.object({ verdict: z.enum(['granted', 'denied', 'forced', 'none']) });
+export const verdictSchema = z.object({
+  verdict: z.enum(['granted', 'denied', 'forced', 'replaced', 'none']),
+});
 export type WitnessVerdict = z.output<typeof verdictSchema>['verdict'];

@@ -2,8 +2,8 @@
  * The replicated state of pairs: at a parent, what it has granted to the pairs of its sites, and at
  * a site, the status of its own pair.
  *
- *  - pairs/witness-has-memory: A witness's id changes whenever it may have forgotten a grant, and it
- *    grants only terms that name its id. Both boxes have then agreed on the term since.
+ *  - pairs/witness-has-memory: A witness's id changes whenever it may have forgotten a grant, and
+ *    it grants only terms that name its id. Both boxes have then agreed on the term since.
  */
 import { ok } from '../../../core/base/result.ts';
 import type { PairStatus } from '../../../core/model/sites/pair.ts';
@@ -16,7 +16,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { pairLimits } from './limits.ts';
-import { type Grant, grantTerm } from './rules.ts';
+import { type TermGrant, grantTerm } from './rules.ts';
 import type { WitnessCall, WitnessVerdict } from './schema.ts';
 
 interface WitnessedPair {
@@ -25,7 +25,9 @@ interface WitnessedPair {
   /** The site's join token, so that a replacement of the site does not inherit the pair. */
   readonly joinedWith: string;
   readonly registeredAtMs: number;
-  grant?: Grant | undefined;
+  /** The secrets from before the latest changes of partner, by which a replaced box is known. */
+  readonly formerHashes: readonly string[];
+  grant?: TermGrant | undefined;
   /** Until when a waiting box may take over, because a person has ordered it. */
   forcedUntilMs?: number | undefined;
 }
@@ -71,7 +73,7 @@ export function judgeCall(
   state: OrchestratorState,
   { box, isWaiting, site, term }: BoxCall,
   nowMs: number,
-): Exclude<WitnessVerdict, 'forced'> | 'due' {
+): Exclude<WitnessVerdict, 'forced' | 'replaced'> | 'due' {
   const pair = findPair(state, site);
   if (!pair) return 'none';
   if (!term) return isWaiting && nowMs < (pair.forcedUntilMs ?? 0) ? 'due' : 'none';
@@ -101,11 +103,16 @@ export const PAIR_REQUESTS: RequestDefinitions<PairRequest> = {
     apply(state, { secretHash, site }, _changes, registeredAtMs) {
       const record = state.children.get(site)?.record;
       if (record?.kind !== 'cluster') return refuseRequest('not_found', `site ${site}`);
-      if (findPair(state, site)?.secretHash === secretHash)
-        return ok({ effect: 'unchanged', name: site });
+      const known = findPair(state, site);
+      // The site is running again, so an order to take over has lost its reason.
+      if (known) known.forcedUntilMs = undefined;
+      if (known?.secretHash === secretHash) return ok({ effect: 'unchanged', name: site });
+      const formerHashes = [...(known?.formerHashes ?? []), known?.secretHash ?? '']
+        .filter((hash) => hash !== '' && hash !== secretHash)
+        .slice(-pairLimits.pairFormerPartners);
       const { sites } = state.part(PairTable);
       for (const name of sites.keys()) if (!findPair(state, name)) sites.delete(name);
-      sites.set(site, { secretHash, joinedWith: record.joinedWith, registeredAtMs });
+      sites.set(site, { secretHash, joinedWith: record.joinedWith, registeredAtMs, formerHashes });
       return ok({ effect: 'changed', name: site });
     },
   },

@@ -28,3 +28,7 @@ export function isPairedNode(): boolean {
 export function readFailure(): { readonly failure?: string } {
   return existsSync(FAILURE_FILE) ? { failure: readFileSync(FAILURE_FILE, 'utf8') } : {};
 }
+
+export function hasPairFlag(words: readonly string[]): boolean {
+  return words.some((word) => word === '--pair' || word.startsWith('--pair-device'));
+}

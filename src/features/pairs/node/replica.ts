@@ -55,14 +55,16 @@ function createWitness({ clock, core, driver }: ReplicaFeatureComponents): Witne
       const site = peer.name;
       if (!isMember(core.state.children.get(site)?.record, peer) || peer.kind !== 'cluster')
         throw new CodedError('not_a_member', site);
-      if (findPair(core.state, site)?.secretHash !== secretHash)
+      const known = findPair(core.state, site);
+      if (known?.secretHash !== secretHash || known.forcedUntilMs !== undefined)
         await write({ type: 'registerPair', site, secretHash });
       const pair = findPair(core.state, site);
       if (!pair) throw new CodedError('not_a_member', site);
       return witnessIdOf(core.state, pair);
     },
     async decide({ secret, ...call }) {
-      if (findPair(core.state, call.site)?.secretHash !== hashSecret(secret)) return 'none';
+      const [pair, hash] = [findPair(core.state, call.site), hashSecret(secret)];
+      if (pair?.secretHash !== hash) return pair?.formerHashes.includes(hash) ? 'replaced' : 'none';
       const known = judgeCall(core.state, call, clock.nowMs());
       if (known !== 'due') return known;
       const effect = await write({ type: 'grantPair', ...call });

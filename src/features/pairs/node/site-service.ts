@@ -1,4 +1,4 @@
-/** The routes of a site about its own pair. The node checks and begins a pairing; the agent does the rest. */
+/** The routes of a site about its own pair. It begins a pairing, and the agent does the rest. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceProcess } from '../../../adapters/versions/replace-process.ts';
@@ -16,7 +16,7 @@ import type { PairOrder, PairResponse } from '../core/schema.ts';
 import { callAgent } from './agent-client.ts';
 import { readMachineFacts, refuseObstacles } from './box/machine-facts.ts';
 import { findLan, isAnswered } from './box/network.ts';
-import { createBox, newSecret, RecordFile } from './box/record.ts';
+import { createBox, newSecret, PairFile } from './box/record.ts';
 import { run } from './box/run.ts';
 import { FAILURE_FILE, homeOf, isPairedNode, RUN_FOLDER, readFailure } from './paths.ts';
 import { pairsInProcess } from './up.ts';
@@ -79,7 +79,10 @@ export class SiteService implements OwnPair {
     const { address, cable, device, offline = 'manual' } = order;
     const { directory, profile, services } = this.#settings;
     if (address === undefined || (device === undefined) === (order.bytes === undefined))
-      throw new CodedError('invalid_request', 'a new pair needs --address, and --size or --device');
+      throw new CodedError(
+        'invalid_request',
+        'a new pair needs --address, and either --size or --device',
+      );
     const machine = await readMachineFacts({ cable, device, directory });
     const bytes = order.bytes ?? machine.storage.bytes;
     const lan = findLan(address);
@@ -97,7 +100,7 @@ export class SiteService implements OwnPair {
       mkdirSync(RUN_FOLDER, { recursive: true, mode: 0o700 });
       for (const path of [FAILURE_FILE, join(homeOf(directory), 'mirror')])
         rmSync(path, { force: true });
-      await RecordFile.create({
+      await PairFile.create({
         ...box,
         settings: { directory, uid: profile.uid, address, bytes, cable, offline },
         lan: lan ?? '',

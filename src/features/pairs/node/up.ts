@@ -5,7 +5,7 @@ import { chooseDataDirectory } from '../../../adapters/file-store/choose-directo
 import { dataDirectoryFlag } from '../../../adapters/versions/launch.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { ProcessContext, UpFeature } from '../../../server/up/up-feature.ts';
-import { AGENT_VARIABLE, isPairedNode, recordFileOf } from './paths.ts';
+import { AGENT_VARIABLE, hasPairFlag, homeOf, isPairedNode, recordFileOf } from './paths.ts';
 
 interface PairService extends Pick<ProcessContext, 'restart' | 'untilStarted'> {
   /** The node's own agent, which runs its instances. */
@@ -30,7 +30,8 @@ export const pairsInProcess: UpFeature<PairService> = {
       process.env[AGENT_VARIABLE] ??
       (await chooseDataDirectory({ option: dataDirectoryFlag(words), environment: process.env }));
     // The box that remains when a pair ends may still have the flag.
-    const isJoining = words.includes('--pair') && !existsSync(join(directory, 'format.json'));
+    const isRemaining = existsSync(join(directory, 'format.json')) && existsSync(homeOf(directory));
+    const isJoining = hasPairFlag(words) && !isRemaining;
     if (!isJoining && !existsSync(recordFileOf(directory))) return null;
     return (await import('./box/start.ts')).startBox(directory, words, software);
   },

@@ -55,6 +55,7 @@ describe('the witness', () => {
   test('does not grant to the partner that a new box has replaced', () => {
     const before = register();
     register('another');
+    expect(findPair(root.core.state, 'ulm')?.formerHashes).toEqual(['secret']);
     expect(ask(1, 4, before)).toBe('none');
   });
 
@@ -79,6 +80,9 @@ describe('the witness', () => {
     ]);
     root.request({ type: 'grantPair', ...call });
     expect(judge({ box: 2 })).toBe('none');
+    root.request({ type: 'forceTakeover', site: 'ulm' });
+    register();
+    expect(judge()).toBe('none');
   });
 });
 
@@ -103,7 +107,12 @@ describe('the state of a pair', () => {
     record(ulm);
     const site = tree.site('ulm');
     expect(site).toMatchObject({ health: 'healthy', pair: { ...mirrored, sinceMs } });
-    const context = { lineWidth: 200, nowMs: sinceMs + 180_000, paint: painter(false) };
+    const context = {
+      lineWidth: 200,
+      nowMs: sinceMs + 180_000,
+      paint: painter(false),
+      wide: false,
+    };
     expect(formatSites([site], context)).toMatch(/PAIR\nulm .* mirrored for 3m\n/);
     expect(formatSite(site, [], context)).toMatch(/Pair: +mirrored since .*box-1 is active/);
   });

@@ -9,7 +9,7 @@ import {
   type BoxReport,
   type BoxStep,
   forceTerm,
-  type Grant,
+  type TermGrant,
   grantTerm,
   isOpen,
   nextStep,
@@ -49,7 +49,7 @@ interface World {
   boxes: [ModelBox, ModelBox];
   /** Whether DRBD's connection works. Each box notices a loss by itself. */
   isLinked: boolean;
-  witness: { id: string; grant: Grant | undefined };
+  witness: { id: string; grant: TermGrant | undefined };
   reachable: Arbiter;
   faults: number;
   violation: string;
@@ -158,7 +158,8 @@ function act(world: World, side: Side, step: BoxStep): void {
   switch (step.do) {
     case 'record':
       if (step.term.active !== side) box.intent = 'serve';
-      return record(box, step.term);
+      record(box, step.term);
+      return;
     case 'allowAlone':
       box.mayWriteAlone = true;
       if (box.isPrimary && box.link !== 'connected') writeAlone(box);
@@ -178,7 +179,8 @@ function act(world: World, side: Side, step: BoxStep): void {
       if (box.request === 'pending') box.sent = box.term;
       return;
     case 'reset':
-      return cutPower(world, box);
+      cutPower(world, box);
+      return;
     case 'promote':
       if (box.isPartial) return;
       if (box.link === 'connected') box.isPrimary = world.isLinked && !other.isPrimary;
@@ -254,12 +256,14 @@ function ordinaryMoves(world: World, { rules = nextStep }: ModelOptions): Move[]
   for (const side of SIDES) {
     const [box] = sidesOf(world, side);
     const { decided, sent } = box;
-    const step = decided ?? rules(factsOf(world, side));
+    const change = (fields: Partial<ModelBox>) => (next: World) =>
+      Object.assign(next.boxes[side], fields);
+    const steps = decided ? [] : [true, false].map((waited) => rules(factsOf(world, side, waited)));
     if (decided) moves.push([`${side} does ${decided.do}`, (next) => act(next, side, decided)]);
-    else if (step)
-      moves.push([`${side} decides ${step.do}`, (next) => void (next.boxes[side].decided = step)]);
+    for (const step of steps)
+      if (step) moves.push([`${side} decides ${step.do}`, change({ decided: step })]);
     const report = reportOf(factsOf(world, side === 0 ? 1 : 0));
-    moves.push([`${side} hears`, (next) => void (next.boxes[side].heard = report)]);
+    moves.push([`${side} hears`, change({ heard: report })]);
     if (box.link === 'connected' && !world.isLinked)
       moves.push([`${side} notices the loss`, (next) => noticeLoss(next.boxes[side])]);
     if (sent) moves.push([`the witness hears ${side}`, (next) => askWitness(next, side, sent)]);

@@ -14,6 +14,7 @@ import {
   isInDoubt,
   isOpen,
   nextStep,
+  outranks,
   reportOf,
   type Term,
 } from '../../core/rules.ts';
@@ -21,9 +22,9 @@ import { homeOf } from '../paths.ts';
 import { Arbitration } from './arbitration.ts';
 import { Mirror, type MirrorReading } from './mirror.ts';
 import { BoxNetwork, hasCarrier, isAnswered } from './network.ts';
-import { mountMirror, NodeProcess, unmountMirror } from './node-process.ts';
-import { PeerLink, type PeerLinkComponents, type PeerReport } from './peer-link.ts';
-import type { RecordFile } from './record.ts';
+import { mountMirror, SupervisedNode, unmountMirror } from './supervised-node.ts';
+import { PartnerLink, type PartnerLinkComponents, type AgentReport } from './partner-link.ts';
+import type { PairFile } from './record.ts';
 import { problemOf, succeeds } from './run.ts';
 
 const POLL_MS = 250;
@@ -37,15 +38,19 @@ const ATTACH_MS = 60_000;
 const STANDBY_WAIT_MS = 1_000;
 /** After a start, the boxes get this long to find each other. */
 const START_WAIT_MS = 4_000;
+/** And once they have, DRBD gets this long to connect before an owner starts without it. */
+const LINK_WAIT_MS = 15_000;
+/** A reset does not wait for longer than this for a disk that may be dead. */
+const RESET_MS = 5_000;
 
 export interface BoxComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly file: RecordFile;
-  readonly serve: PeerLinkComponents['serve'];
+  readonly file: PairFile;
+  readonly serve: PartnerLinkComponents['serve'];
 }
 
-export interface BoxInit {
+export interface BoxAgentInit {
   readonly software: string;
   /** The arguments of the node. */
   readonly words: readonly string[];
@@ -58,8 +63,8 @@ export interface AgentFacts extends BoxFacts {
 export class BoxAgent {
   readonly mirror: Mirror;
   readonly network: BoxNetwork;
-  readonly node: NodeProcess;
-  readonly peer: PeerLink;
+  readonly node: SupervisedNode;
+  readonly peer: PartnerLink;
   readonly arbitration: Arbitration;
   /** Notified after each round. */
   readonly rounds = new Condition();
@@ -71,12 +76,12 @@ export class BoxAgent {
   nodeSoftware: string;
   /** A version that the active box wants this standby to try before its node does. */
   orderedVersion: string | null = null;
-  upgradeFailure: PeerReport['upgradeFailure'];
+  upgradeFailure: AgentReport['upgradeFailure'];
   isDemoting = false;
   /** The facts of the current round. */
   latest: AgentFacts;
   readonly #components: BoxComponents;
-  readonly #init: BoxInit;
+  readonly #init: BoxAgentInit;
   readonly #wake = new Condition();
   /** When each periodic action was last taken. */
   readonly #takenAtMs = new Map<string, number>();
@@ -90,7 +95,7 @@ export class BoxAgent {
   #isMounted = false;
   #loggedProblem = '';
 
-  constructor(components: BoxComponents, init: BoxInit) {
+  constructor(components: BoxComponents, init: BoxAgentInit) {
     const { clock, file, logger, serve } = components;
     const record = () => file.current;
     const wake = () => this.wake();
@@ -101,10 +106,10 @@ export class BoxAgent {
     this.mirror = new Mirror(file.current);
     this.network = new BoxNetwork(record);
     const onChange = () => this.rounds.notifyAll();
-    this.node = new NodeProcess({ clock, logger, record, onChange }, init.words);
+    this.node = new SupervisedNode({ clock, logger, record, onChange }, init.words);
     this.arbitration = new Arbitration({ clock, logger, record, wake, force: () => this.force() });
     const report = () => this.#report();
-    this.peer = new PeerLink({ clock, record, report, onReport: wake, serve });
+    this.peer = new PartnerLink({ clock, record, report, onReport: () => this.#heard(), serve });
     this.latest = this.facts();
   }
 
@@ -143,6 +148,9 @@ export class BoxAgent {
     const [mirror, report, nowMs] = [this.mirror.read(), this.peer.report, clock.elapsedMs()];
     this.#doubtSinceMs = isInDoubt({ mirror, term }) ? (this.#doubtSinceMs ?? nowMs) : null;
     const doubtMs = nowMs - (this.#doubtSinceMs ?? nowMs);
+    const upMs = nowMs - this.#startedAtMs;
+    // A box whose disk hangs may keep repeating its last report.
+    const hasGoodDisk = report?.hasGoodDisk === true && mirror.peerDisk !== 'failed';
     const canServe = report !== null && this.obstacleOf(report) === '';
     // Over a direct cable, the mirror still works when the tills can no longer reach this box.
     const isCutOff = canServe && term.active === self.id && !hasCarrier(lan);
@@ -150,20 +158,20 @@ export class BoxAgent {
       self: self.id,
       term,
       mirror,
-      peer: report && partner && { ...report, id: partner.id, canServe },
+      peer: report && partner && { ...report, id: partner.id, canServe, hasGoodDisk },
       reachable: this.#findArbiter(report),
       intent: this.intent === 'unpair' ? 'serve' : isCutOff ? 'switch' : this.intent,
       hadGap:
         this.#isRestarted || (term.arbiter.type === 'router' && this.arbitration.router.hadGap),
       request: this.arbitration.request,
-      hasWaited:
-        mirror.isPrimary ||
-        (doubtMs >= STANDBY_WAIT_MS && nowMs - this.#startedAtMs >= START_WAIT_MS),
+      hasWaited: isOpen(term)
+        ? mirror.isPrimary || (doubtMs >= STANDBY_WAIT_MS && upMs >= START_WAIT_MS)
+        : upMs >= LINK_WAIT_MS,
     };
   }
 
   /** Why the other box could not take over, as the rest of a sentence about it. */
-  obstacleOf({ obstacle, software }: PeerReport): string {
+  obstacleOf({ obstacle, software }: AgentReport): string {
     const isOlder = isNewer(this.nodeSoftware, software);
     return obstacle || (isOlder ? `has Tendril ${software}, and needs ${this.nodeSoftware}` : '');
   }
@@ -206,7 +214,16 @@ export class BoxAgent {
     this.#isMounted = false;
   }
 
-  #findArbiter(report: PeerReport | null): Arbiter {
+  /** The loop may hang or fail on a dead disk, so a box that has lost is reset from here too. */
+  #heard(): void {
+    const { self, term } = this.#components.file.current;
+    const heard = this.peer.report?.term;
+    if (heard && heard.active !== self.id && outranks(heard, term) && this.mirror.read().isPrimary)
+      this.#components.clock.startTimer(RESET_MS, resetMachine);
+    this.wake();
+  }
+
+  #findArbiter(report: AgentReport | null): Arbiter {
     const { offline } = this.#components.file.current.settings;
     if (this.intent === 'unpair') return { type: 'active' };
     if (this.witness !== null) return { type: 'parent', witness: this.witness };
@@ -214,7 +231,7 @@ export class BoxAgent {
     return { type: offline === 'router' && bothSeeRouter ? 'router' : 'active' };
   }
 
-  #report(): PeerReport {
+  #report(): AgentReport {
     const { lan, parent, settings } = this.#components.file.current;
     const { nodeSoftware, upgradeFailure, witness } = this;
     return {
@@ -288,12 +305,21 @@ export class BoxAgent {
   }
 
   /** A box that was forced out or replaced while it was off may still consider itself the owner. */
-  async #promote({ mirror, peer }: AgentFacts): Promise<boolean> {
+  async #promote({ mirror, peer, term }: AgentFacts): Promise<boolean> {
     const { clock, file, logger } = this.#components;
     const { lan, partner, settings } = file.current;
     if (partner && !peer && clock.elapsedMs() > this.#isFreeUntilMs) {
       await this.network.ensureLinks();
-      const isFree = !(await isAnswered(lan, settings.address));
+      const [isTaken, isReplaced] = await Promise.all([
+        isAnswered(lan, settings.address),
+        this.#isDue('call', ANNOUNCE_MS) && this.arbitration.isReplaced(),
+      ]);
+      if (isReplaced) {
+        logger.error({}, 'another box has replaced this one, which keeps its copy and stays idle');
+        await this.#record({ ...term, active: partner.id });
+        return true;
+      }
+      const isFree = !isTaken;
       if (isFree) this.#isFreeUntilMs = clock.elapsedMs() + RETRY_MS;
       else if (this.#isDue('warn', ATTACH_MS))
         logger.warn({ address: settings.address }, 'waiting: another machine has the address');
@@ -305,13 +331,13 @@ export class BoxAgent {
   }
 
   async #reset(): Promise<void> {
-    const { file, logger } = this.#components;
+    const { clock, file, logger } = this.#components;
     logger.warn({}, 'this box may no longer write; rebooting');
+    clock.startTimer(RESET_MS, resetMachine);
     await this.network.setFloating(false);
     // Only this file system, because the mirror would never finish.
-    const home = homeOf(file.current.settings.directory);
-    await succeeds('timeout', '5', 'sync', '--file-system', home);
-    writeFileSync('/proc/sysrq-trigger', 'b');
+    await succeeds('sync', '--file-system', homeOf(file.current.settings.directory));
+    resetMachine();
   }
 
   /** Brings the rest of the machine in line with the role that the rules have given it. */
@@ -333,6 +359,7 @@ export class BoxAgent {
     // A disk that has missed writes may look current, so it must not return during an open term.
     if (mirror.disk === 'failed' && !isOpen(term) && this.#isDue('attach', ATTACH_MS))
       await this.mirror.open();
+    if (mirror.disk === 'good' && !mirror.isFrozen) await this.mirror.limitStalls(isOpen(term));
     await this.#follow(facts);
     this.arbitration.keepInTouch(facts, isServing);
   }
@@ -369,4 +396,8 @@ export class BoxAgent {
         settings: { ...settings, offline },
       });
   }
+}
+
+function resetMachine(): void {
+  writeFileSync('/proc/sysrq-trigger', 'b');
 }

@@ -19,6 +19,8 @@ import type { PairRecord } from './record.ts';
 import { problemOf, run } from './run.ts';
 
 const CALL_MS = 10_000;
+/** How long the start of an offline site waits for the parent. */
+const START_CALL_MS = 3_000;
 /** A call costs about 8 kB, so they get rarer the longer a box has waited. */
 const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 300_000;
@@ -66,6 +68,13 @@ export class Arbitration {
     this.router.forgetGap();
   }
 
+  /** Whether the parent says that another box has taken this one's place. False while offline. */
+  async isReplaced(): Promise<boolean> {
+    const { clock, record } = this.#components;
+    const calling = callWitness(record(), {}).catch(() => 'none');
+    return (await Promise.race([calling, sleep(clock, START_CALL_MS)])) === 'replaced';
+  }
+
   /** Checks a standby's way to the parent, and lets a box that may not write ask for an order. */
   keepInTouch({ mirror, peer, self, term }: BoxFacts, isServing: boolean): void {
     const nowMs = this.#components.clock.elapsedMs();
@@ -88,7 +97,7 @@ export class Arbitration {
     const pauseMs = isWaiting ? this.#pauseMs(this.#waitingSinceMs ?? 0) + WAITING_MS : CHECK_MS;
     this.#callAtMs = clock.elapsedMs() + pauseMs;
     try {
-      // While the other box serves, nobody needs a takeover.
+      // While the other box serves, there is no need for a takeover.
       if (isWaiting && (await isAnswered(lan, settings.address))) return;
       const verdict = await callWitness(record(), { isWaiting });
       if (verdict === 'forced' && record().term === term) await force();
@@ -115,11 +124,12 @@ export class Arbitration {
         this.request = verdict;
         return wake();
       }
+      const isAnswer = verdict === 'none' || verdict === 'replaced';
       const problem = verdict === 'none' ? 'the arbiter cannot decide' : verdict;
       if (problem !== logged) logger.warn({ problem }, 'waiting for the other box or a person');
       logged = problem;
       // An attempt without an uplink costs nothing, and the shop is waiting.
-      await sleep(clock, verdict === 'none' ? this.#pauseMs(sinceMs) : 2 * PAUSE_MS_MIN);
+      await sleep(clock, isAnswer ? this.#pauseMs(sinceMs) : 2 * PAUSE_MS_MIN);
     }
   }
 

@@ -15,8 +15,8 @@ import { homeOf } from '../paths.ts';
 import { readMachineFacts, refuseObstacles } from './machine-facts.ts';
 import { PLACEHOLDER } from './moves.ts';
 import { findLan, setLanAddress } from './network.ts';
-import { dialBox } from './peer-link.ts';
-import { boxSchema, createBox, parsePairToken, RecordFile, termSchema } from './record.ts';
+import { dialBox } from './partner-link.ts';
+import { boxSchema, createBox, parsePairToken, PairFile, termSchema } from './record.ts';
 import { problemOf } from './run.ts';
 
 const RETRY_MS = 3_000;
@@ -32,12 +32,12 @@ export interface JoinOptions {
   readonly serialFrom: string | undefined;
 }
 
-/** Throws if this box cannot pair. Waits for the other box, since nobody may be there to retry. */
+/** Throws if this box cannot pair. Waits for the other box, since the site may be unattended. */
 export async function joinPair(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   { device, directory, serialFrom, token, tokenFile }: JoinOptions,
 ): Promise<void> {
-  const text = tokenFile === undefined ? token : await readFile(tokenFile, 'utf8');
+  const text = tokenFile === undefined ? token : await readFile(tokenFile, 'utf8').catch(() => '');
   const { box: inviter, secret, settings } = parsePairToken(text ?? '');
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const foreign = (await readdir(directory)).filter(
@@ -47,7 +47,9 @@ export async function joinPair(
   const facts = await readMachineFacts({ ...settings, device, directory });
   refuseObstacles('this box', [
     ...(directory === settings.directory ? [] : [`it needs --data-dir ${settings.directory}`]),
-    ...(foreign.length > 0 ? [`${directory} is not empty`] : []),
+    ...(foreign.length > 0
+      ? [`${directory} has the data of another node; delete it if you no longer need that`]
+      : []),
     ...(existsSync(oldCopy) ? [`${oldCopy} has the data of an earlier pair; delete it`] : []),
     ...findMachineObstacles(facts, settings.bytes),
   ]);
@@ -64,7 +66,7 @@ export async function joinPair(
         await exchange(socket, { type: 'join', box: self }, peer),
       );
       const own = { settings, self, privateKey, lan, device, setup: 'create' } as const;
-      await RecordFile.create({ ...own, ...welcome });
+      await PairFile.create({ ...own, ...welcome });
       return logger.info({ partner: welcome.partner.name }, 'joined the pair');
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;

@@ -6,7 +6,7 @@ import { detectOci, isCgroupV2 } from '../../../../adapters/oci/machine-support.
 import { readOrNull } from '../../../../adapters/shared/linux/proc.ts';
 import { ENV } from '../../../../adapters/shared/networks/network-programs.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
-import type { MachineFacts } from '../../core/obstacles.ts';
+import type { BoxMachine } from '../../core/obstacles.ts';
 import { run, succeeds } from './run.ts';
 
 /** Debian's packages, by a program of each. */
@@ -27,7 +27,7 @@ interface Needs {
   readonly cable?: string | undefined;
 }
 
-export async function readMachineFacts({ cable, device, directory }: Needs): Promise<MachineFacts> {
+export async function readMachineFacts({ cable, device, directory }: Needs): Promise<BoxMachine> {
   const isInstalled = (name: string) =>
     ENV.PATH.split(':').some((folder) => existsSync(`${folder}/${name}`));
   const missingModules: string[] = [];
@@ -55,7 +55,7 @@ export async function readMachineFacts({ cable, device, directory }: Needs): Pro
   };
 }
 
-async function readDevice(path: string): Promise<MachineFacts['storage']> {
+async function readDevice(path: string): Promise<BoxMachine['storage']> {
   if (!statSync(path, { throwIfNoEntry: false })?.isBlockDevice())
     return { type: 'device', path, bytes: 0, content: null };
   const signatures = await run('wipefs', '--noheadings', '--output', 'TYPE', path);
@@ -66,6 +66,6 @@ async function readDevice(path: string): Promise<MachineFacts['storage']> {
 }
 
 export function refuseObstacles(subject: string, obstacles: readonly string[]): void {
-  if (obstacles.length > 0)
-    throw new CodedError('conflict', `${subject} cannot be paired: ${obstacles.join('; ')}`);
+  const details = obstacles.map((message) => ({ field: '', message }));
+  if (details.length > 0) throw new CodedError('conflict', `${subject} cannot be paired`, details);
 }

@@ -1,6 +1,6 @@
 /**
- * The life of an agent's process: it finishes the set-up, follows the rules, and ends in one of four
- * ways: a stop, an upgrade of itself, or the end of the pair on the active box or on the standby.
+ * The life of an agent's process: it finishes the set-up, follows the rules, and ends with a stop,
+ * an upgrade of itself, or the end of the pair.
  */
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { AGENT_SOCKET, FAILURE_FILE, homeOf, RUN_FOLDER } from '../paths.ts';
 import { type AgentFacts, BoxAgent } from './agent.ts';
 import { clearDirectory, moveIn, moveOut, removeRecord } from './moves.ts';
 import { unpackVersion } from './programs.ts';
-import { RecordFile } from './record.ts';
+import { PairFile } from './record.ts';
 import { AgentRequests } from './requests.ts';
 import { problemOf, run } from './run.ts';
 
@@ -40,7 +40,7 @@ export async function runAgent(context: AgentProcess): Promise<void> {
   const { clock, directory, logger, software, words } = context;
   const { failure, previous } = takeLaunch();
   const unlock = await lockDirectory(homeOf(directory));
-  const file = await RecordFile.read(directory);
+  const file = await PairFile.read(directory);
   mkdirSync(RUN_FOLDER, { recursive: true, mode: 0o700 });
   await run('modprobe', '--all', 'drbd', 'loop');
   const serve: AgentRequests['servePeer'] = (request, socket) =>
@@ -68,14 +68,14 @@ async function listenLocally({ local }: AgentRequests): Promise<void> {
 class AgentLife {
   readonly #context: AgentProcess;
   readonly #agent: BoxAgent;
-  readonly #file: RecordFile;
+  readonly #file: PairFile;
   readonly #requests: AgentRequests;
   #isStopping = false;
   #isOnTrial = false;
   /** The version that is being fetched, or has been. */
   #upgrade: { readonly version: string; isReady: boolean } | null = null;
 
-  constructor(context: AgentProcess, agent: BoxAgent, file: RecordFile, requests: AgentRequests) {
+  constructor(context: AgentProcess, agent: BoxAgent, file: PairFile, requests: AgentRequests) {
     this.#context = context;
     this.#agent = agent;
     this.#file = file;
@@ -181,7 +181,6 @@ class AgentLife {
   /** Resolves to whether the data directory has the data again. */
   async #unpair(): Promise<boolean> {
     const [agent, file] = [this.#agent, this.#file];
-    const { isDiverged } = agent.mirror.read();
     try {
       await moveOut({ file, mirror: agent.mirror, node: agent.node });
     } catch (error) {
@@ -190,8 +189,7 @@ class AgentLife {
       agent.forgetMount();
       return false;
     }
-    // A diverged copy stays (pairs/keep-diverged).
-    if (file.current.partner && !isDiverged)
+    if (file.current.partner)
       await agent.peer
         .request({ type: 'leave' })
         .catch((error: unknown) => this.#fail('the standby still has its copy', error));

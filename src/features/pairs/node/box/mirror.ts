@@ -20,6 +20,7 @@ import { run, succeeds } from './run.ts';
 export const DRBD_DEVICE = '/dev/drbd0';
 const RESOURCE = 'tendril';
 const PORT = 7789;
+const DEMOTE_ATTEMPTS = 10;
 const ALONE = join(RUN_FOLDER, 'may-write-alone');
 const DIVERGED = join(RUN_FOLDER, 'diverged');
 
@@ -89,6 +90,7 @@ export class Mirror {
   readonly #record: Pick<PairRecord, 'device' | 'self' | 'settings'>;
   readonly #folder: string;
   #isDiscarding = false;
+  #isLimited: boolean | undefined;
 
   constructor(record: Pick<PairRecord, 'device' | 'self' | 'settings'>) {
     const { bytes, directory } = record.settings;
@@ -185,6 +187,13 @@ export class Mirror {
       await run('drbdsetup', 'disconnect', ...this.#ends(partner), '--force');
   }
 
+  /** While the other box could take over, a disk that hangs for 30 s counts as failed. */
+  async limitStalls(isLimited: boolean): Promise<void> {
+    if (isLimited === this.#isLimited) return;
+    await run('drbdsetup', 'disk-options', '0', `--disk-timeout=${isLimited ? 300 : 0}`);
+    this.#isLimited = isLimited;
+  }
+
   forgetDivergence(): void {
     rmSync(DIVERGED, { force: true });
   }
@@ -206,7 +215,12 @@ export class Mirror {
     await run('drbdsetup', 'primary', '0', ...(isForced ? ['--force'] : []));
   }
 
+  /** The kernel may take a moment to release a file system that has been unmounted. */
   async demote(): Promise<void> {
+    for (let attempts = 1; attempts < DEMOTE_ATTEMPTS; attempts++) {
+      if (await succeeds('drbdsetup', 'secondary', '0')) return;
+      await run('sleep', '1');
+    }
     await run('drbdsetup', 'secondary', '0');
   }
 

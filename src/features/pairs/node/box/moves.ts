@@ -7,11 +7,18 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { forgetOrigin } from '../../../../adapters/file-store/copy-detection.ts';
+import { assert } from '../../../../core/base/assert.ts';
+import { removeFolder } from '../../../../io/remove-folder.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import { homeOf, recordFileOf } from '../paths.ts';
 import type { Mirror } from './mirror.ts';
-import { mountMirror, type NodeProcess, unmountMirror } from './node-process.ts';
-import type { RecordFile } from './record.ts';
+import {
+  isMirrorMounted,
+  mountMirror,
+  type SupervisedNode,
+  unmountMirror,
+} from './supervised-node.ts';
+import type { PairFile } from './record.ts';
 import { run, succeeds } from './run.ts';
 
 /** Makes a Tendril that knows nothing of the pair refuse the directory. */
@@ -21,12 +28,21 @@ const PLACEHOLDER_TEXT =
   'After the pair has ended, delete this folder to use the box for something else.\n';
 /** Their files never change, so they can be copied while the site runs. */
 const IMMUTABLE = ['layers', 'blobs'];
-const RSYNC = ['rsync', '-aHAXS', '--numeric-ids', '--modify-window=-1'] as const;
+/** It must not outlive the agent, whose successor may give the folders other roles. */
+const RSYNC = [
+  'setpriv',
+  '--pdeathsig',
+  'KILL',
+  'rsync',
+  '-aHAXS',
+  '--numeric-ids',
+  '--modify-window=-1',
+] as const;
 
 interface MoveComponents {
-  readonly file: RecordFile;
+  readonly file: PairFile;
   readonly mirror: Mirror;
-  readonly node: NodeProcess;
+  readonly node: SupervisedNode;
 }
 
 /** `whileServing` keeps the node running during its work. The site is stopped afterwards. */
@@ -61,9 +77,12 @@ export async function moveIn(
 
 /** The launcher may need `versions` to start a Tendril that knows about pairs. */
 export async function clearDirectory(directory: string): Promise<void> {
+  assert(!(await isMirrorMounted(directory)), 'pairs/one-original: the mirror is not cleared');
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  for (const name of await readdir(directory))
-    if (name !== 'versions') await rm(join(directory, name), { recursive: true, force: true });
+  for (const entry of await readdir(directory, { withFileTypes: true })) {
+    const path = join(directory, entry.name);
+    if (entry.name !== 'versions') await (entry.isDirectory() ? removeFolder(path) : rm(path));
+  }
   await writeFile(join(directory, PLACEHOLDER), PLACEHOLDER_TEXT);
   await run('sync', '--file-system', directory);
 }
@@ -74,17 +93,18 @@ export async function moveOut({ file, node }: MoveComponents): Promise<void> {
   await node.stopEverything();
   await unmountMirror(directory);
   const source = await createMountPoint(directory);
-  await mountMirror(source);
   try {
+    await file.change({ setup: 'clear' });
+    await mountMirror(source);
     // The launcher must find a whole version at any moment.
     await run(...RSYNC, '--exclude=/versions/current', `${source}/`, directory);
     await run('sync', '--file-system', directory);
     await copy(source, directory);
+    await unmountMirror(source);
   } catch (error) {
     await clearDirectory(directory);
+    await file.change({ setup: undefined });
     throw error;
-  } finally {
-    await unmountMirror(source);
   }
   await removeRecord(directory);
 }

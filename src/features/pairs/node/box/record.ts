@@ -1,6 +1,7 @@
-/** The one file in which a box stores its part in a pair, and the token that admits a second box. */
+/** The one file in which a box stores its part in a pair, and the token for a second box. */
 import { generateKeyPairSync, randomBytes, randomInt } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import * as z from 'zod/mini';
 import { makePrivateDirectory } from '../../../../adapters/file-store/files.ts';
@@ -11,6 +12,8 @@ import { replaceFile } from '../../../../io/replace-file.ts';
 import { BOX_IDS } from '../../core/addresses.ts';
 import { OFFLINE_MODES } from '../../core/schema.ts';
 import { homeOf, recordFileOf } from '../paths.ts';
+
+const RESERVE_BYTES = 256 * 1_024;
 
 export const termSchema = z.object({
   epoch: z.int(),
@@ -64,13 +67,13 @@ const recordSchema = z.looseObject({
   term: termSchema,
   /**
    * The unfinished step of the set-up. Until `copy` is over, the data directory has the data, and
-   * the mirror may be erased. `clear` deletes that original, and `create` makes an empty mirror.
+   * the mirror may be erased. `clear` empties that directory, and `create` makes an empty mirror.
    */
   setup: z.optional(z.enum(['copy', 'clear', 'create'])),
 });
 export type PairRecord = z.output<typeof recordSchema>;
 
-export class RecordFile {
+export class PairFile {
   readonly #writes = new SerialQueue();
   #current: PairRecord;
 
@@ -78,16 +81,16 @@ export class RecordFile {
     this.#current = record;
   }
 
-  static async read(directory: string): Promise<RecordFile> {
+  static async read(directory: string): Promise<PairFile> {
     const path = recordFileOf(directory);
     const { data } = recordSchema.safeParse(parseJson(await readFile(path, 'utf8')));
     if (!data) throw new CodedError('data_dir_corrupt', path);
-    return new RecordFile(data);
+    return new PairFile(data);
   }
 
-  static async create(record: PairRecord): Promise<RecordFile> {
+  static async create(record: PairRecord): Promise<PairFile> {
     await makePrivateDirectory(homeOf(record.settings.directory));
-    const file = new RecordFile(record);
+    const file = new PairFile(record);
     await file.change({});
     return file;
   }
@@ -101,8 +104,15 @@ export class RecordFile {
     return this.#writes.run(async () => {
       const next = { ...this.#current, ...changes };
       const text = `${JSON.stringify(next, null, 2)}\n`;
-      await replaceFile(recordFileOf(next.settings.directory), text);
+      const path = recordFileOf(next.settings.directory);
+      // A box that cannot record a term stays frozen, so a full disk must not prevent that.
+      await replaceFile(path, text).catch(async () => {
+        await rm(`${path}.reserve`, { force: true });
+        await replaceFile(path, text);
+      });
       this.#current = next;
+      if (!existsSync(`${path}.reserve`))
+        await replaceFile(`${path}.reserve`, randomBytes(RESERVE_BYTES)).catch(() => undefined);
     });
   }
 }
@@ -134,5 +144,12 @@ export function parsePairToken(text: string): PairToken {
   const [prefix, body = ''] = text.trim().split('.');
   const { data } = tokenSchema.safeParse(parseJson(Buffer.from(body, 'base64url').toString()));
   if (data && `${prefix}.` === TOKEN_PREFIX) return data;
-  throw new CodedError('invalid_request', '--pair needs the whole token of tendril site pair');
+  const cause =
+    `${prefix}.` === TOKEN_PREFIX
+      ? 'is incomplete'
+      : text.trim()
+        ? 'is of another kind'
+        : 'is missing';
+  const advice = 'give --token-file a file with the output of tendril site pair';
+  throw new CodedError('invalid_request', `the token for --pair ${cause}; ${advice}`);
 }

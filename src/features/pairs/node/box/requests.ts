@@ -19,13 +19,13 @@ import { FAILURE_FILE, readFailure } from '../paths.ts';
 import type { BoxAgent } from './agent.ts';
 import type { Welcome } from './join.ts';
 import { isAnswered } from './network.ts';
-import type { PeerRequest } from './peer-link.ts';
+import type { PeerRequest } from './partner-link.ts';
 import { followNode, packVersion } from './programs.ts';
-import { formatPairToken, newSecret, type PairBox, type RecordFile } from './record.ts';
+import { formatPairToken, newSecret, type PairBox, type PairFile } from './record.ts';
 import { problemOf, run } from './run.ts';
 
 const WATCH_MS = 60_000;
-/** A switch that has not begun by then is given up, so that it does not come as a surprise later. */
+/** A switch that has not begun by then is given up, so that it cannot surprise anyone later. */
 const SWITCH_MS = 30_000;
 const UPGRADE_MS = 10 * 60_000;
 
@@ -38,7 +38,7 @@ type Handlers = {
 export interface RequestsComponents {
   readonly agent: BoxAgent;
   readonly clock: Clock;
-  readonly file: RecordFile;
+  readonly file: PairFile;
   readonly logger: Logger;
   readonly software: string;
 }
@@ -108,7 +108,9 @@ export class AgentRequests {
       if (request.type === 'reboot') return run('/sbin/reboot');
       if (request.type === 'discard') return agent.mirror.discard(peer.id);
       if (request.type === 'upgrade') agent.orderedVersion = request.version;
-      else this.isLeaving = true;
+      // Only a connection shows that the copies have not diverged (pairs/keep-diverged).
+      else if (mirror.link === 'connected') this.isLeaving = true;
+      else refuse('it may have data that the active box lacks');
       return null;
     });
   }
@@ -153,7 +155,9 @@ export class AgentRequests {
     const { address, bytes, offline } = settings;
     return {
       ...status,
-      ...{ address, bytes, offline },
+      address,
+      bytes,
+      offline,
       ...(operation && { operation }),
       ...(percent !== undefined && { percent }),
     };

@@ -6,9 +6,10 @@ import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../../../../adapters/system-clock/clock.ts';
 import { must } from '../../../../core/base/assert.ts';
+import { CodedError } from '../../../../core/model/errors.ts';
 import { isWithin } from '../../../../core/model/spec/host-folders.ts';
 import type { Logger } from '../../../../ports/logger.ts';
-import { AGENT_VARIABLE, homeOf, recordFileOf } from '../paths.ts';
+import { AGENT_VARIABLE, hasPairFlag, homeOf, recordFileOf } from '../paths.ts';
 
 const STRING = { type: 'string' } as const;
 const OPTIONS = {
@@ -52,7 +53,9 @@ export async function startBox(
     await (await import('./programs.ts')).followNode(directory, software);
     return restart({});
   } catch (error) {
-    process.stderr.write(`error: ${error instanceof Error ? error.message : error}\n`);
+    const details = error instanceof CodedError ? error.details.map(({ message }) => message) : [];
+    const lines = [error instanceof Error ? error.message : error, ...details];
+    process.stderr.write(`error: ${lines.join('\n  ')}\n`);
     return 1;
   }
 }
@@ -66,7 +69,7 @@ function findNodeOutside(directory: string): string {
 
 /** The node would warn about a token that it has no use for. */
 function forNode(words: readonly string[]): readonly string[] {
-  if (!words.includes('--pair')) return words;
+  if (!hasPairFlag(words)) return words;
   const isForJoin = (word = '') => ['--pair-device', '--token', '--token-file'].includes(word);
   return words.filter(
     (word, at) => word !== '--pair' && !isForJoin(word.split('=')[0]) && !isForJoin(words[at - 1]),

@@ -20,19 +20,19 @@ const HUNG_MS = 300_000;
 const CGROUPS = '/sys/fs/cgroup';
 const CONTAINER_ROOTS = '/run/tendril-roots';
 
-interface NodeProcessComponents {
+interface SupervisedNodeComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly record: () => PairRecord;
   readonly onChange: () => void;
 }
 
-export class NodeProcess {
+export class SupervisedNode {
   /** Whether the node has been asked to stop its instances. */
   wantsQuiet = false;
   /** Whether the node has connected to the agent since its start. */
   isListening = false;
-  readonly #components: NodeProcessComponents;
+  readonly #components: SupervisedNodeComponents;
   readonly #words: readonly string[];
   readonly #changes = new Condition();
   #child: ChildProcess | null = null;
@@ -41,7 +41,7 @@ export class NodeProcess {
   #isQuiet = false;
 
   /** `words` are the arguments of `tendril`. */
-  constructor(components: NodeProcessComponents, words: readonly string[]) {
+  constructor(components: SupervisedNodeComponents, words: readonly string[]) {
     this.#components = components;
     this.#words = words;
   }
@@ -96,9 +96,10 @@ export class NodeProcess {
     await this.#changes.waitUntil(clock, QUIET_MS, () => this.#isQuiet || !this.#child);
     await this.stop();
     this.wantsQuiet = false;
-    const { uid } = record().settings;
-    for (const group of listOwn(CGROUPS, uid)) writeFileSync(join(group, 'cgroup.kill'), '1');
-    for (const root of listOwn(CONTAINER_ROOTS, uid)) {
+    // Tasks and the instances of a node that was not running are still there.
+    for (const group of list(CGROUPS, `tendril-${record().settings.uid}`))
+      writeFileSync(join(group, 'cgroup.kill'), '1');
+    for (const root of list(CONTAINER_ROOTS)) {
       await succeeds('umount', '--lazy', root);
       // This also detaches the copies in other mount namespaces.
       await rmdir(root);
@@ -106,18 +107,20 @@ export class NodeProcess {
   }
 }
 
-function listOwn(folder: string, uid: string): string[] {
+function list(folder: string, prefix = ''): string[] {
   const names = existsSync(folder) ? readdirSync(folder) : [];
-  return names.filter((name) => name.includes(uid)).map((name) => join(folder, name));
+  return names.filter((name) => name.startsWith(prefix)).map((name) => join(folder, name));
 }
 
-function isMirrorMounted(): Promise<boolean> {
-  return succeeds('findmnt', '--source', DRBD_DEVICE);
+export function isMirrorMounted(...target: string[]): Promise<boolean> {
+  return succeeds('findmnt', '--source', DRBD_DEVICE, ...target.flatMap((one) => ['-M', one]));
 }
 
+/** An agent that was killed may have left the mirror mounted elsewhere. */
 export async function mountMirror(target: string): Promise<void> {
-  if (!(await isMirrorMounted()))
-    await run('mount', '-t', 'ext4', '-o', 'noatime', DRBD_DEVICE, target);
+  if (await isMirrorMounted(target)) return;
+  await unmountMirror(target);
+  await run('mount', '-t', 'ext4', '-o', 'noatime', DRBD_DEVICE, target);
 }
 
 /** Kills the programs that still use the mirror. */

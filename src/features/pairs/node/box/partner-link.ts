@@ -42,7 +42,7 @@ const reportSchema = z.object({
     software: z.string(),
   }),
 });
-export type PeerReport = z.output<typeof reportSchema>;
+export type AgentReport = z.output<typeof reportSchema>;
 
 const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('reports'), uptimeMs: z.number() }),
@@ -63,28 +63,28 @@ export function dialBox(host: string, identity: 'pair' | 'invitation', secret: s
   return socket.on('error', () => socket.destroy()).setTimeout(REQUEST_MS, () => socket.destroy());
 }
 
-export interface PeerLinkComponents {
+export interface PartnerLinkComponents {
   readonly clock: Clock;
   readonly record: () => PairRecord;
-  readonly report: () => PeerReport;
+  readonly report: () => AgentReport;
   readonly onReport: () => void;
   readonly serve: (request: Exclude<PeerRequest, { type: 'reports' }>, socket: Socket) => void;
 }
 
-export class PeerLink {
+export class PartnerLink {
   /** On this box's monotonic clock. */
   heardAtMs = Number.NEGATIVE_INFINITY;
   bootedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #components: PeerLinkComponents;
+  readonly #components: PartnerLinkComponents;
   readonly #server: Server;
   /** The secret with which each client has authenticated. */
   readonly #secrets = new WeakMap<Socket, string>();
-  #report: PeerReport | null = null;
+  #report: AgentReport | null = null;
   #incoming: Socket | null = null;
   #outgoing: { readonly socket: Socket; sent: string; ackedAtMs: number } | null = null;
   #cancelTimer = (): void => undefined;
 
-  constructor(components: PeerLinkComponents) {
+  constructor(components: PartnerLinkComponents) {
     this.#components = components;
     const pskCallback = (socket: TLSSocket, identity: string) => {
       const { invitation, secret } = components.record();
@@ -115,7 +115,7 @@ export class PeerLink {
   }
 
   /** The partner's latest report, or null while it is silent. */
-  get report(): PeerReport | null {
+  get report(): AgentReport | null {
     return this.#components.clock.elapsedMs() - this.heardAtMs < SILENCE_MS ? this.#report : null;
   }
 
