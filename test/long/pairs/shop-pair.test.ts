@@ -172,9 +172,10 @@ test(
     await untilState('diverged');
     const mount =
       'mount -o ro,noload $(losetup --read-only --find --show /var/lib/tendril-pair/mirror) /mnt';
-    const onPartition = fromGuide(mount).replace('/mirror', '/disk/mirror');
+    const file = active.name === 'box-c' ? '/disk/mirror' : '/mirror';
+    const mounting = fromGuide(mount).replace('/mirror', file);
     expect(
-      await active.sh(`${onPartition}; find /mnt/volumes -name PG_VERSION; umount /mnt`),
+      await active.sh(`${mounting}; find /mnt/volumes -name PG_VERSION; umount /mnt`),
     ).not.toBe('');
     await atDesk('tendril site pair ulm --discard-standby');
     expect((await shop.untilMirrored())[0]).toBe(standby);
