@@ -35,7 +35,7 @@ interface Round {
 const ROUNDS: [count: number, name: string, play: (round: Round) => Promise<number | undefined>][] =
   [
     [
-      4,
+      3,
       'the active box loses power',
       async ({ active, shop }) => {
         const cutAtMs = Date.now();
@@ -46,7 +46,7 @@ const ROUNDS: [count: number, name: string, play: (round: Round) => Promise<numb
       },
     ],
     [
-      2,
+      1,
       'both lose power, and the standby returns first',
       async ({ active, shop, standby }) => {
         await Promise.all([active.cutPower(), standby.cutPower()]);
@@ -64,7 +64,7 @@ const ROUNDS: [count: number, name: string, play: (round: Round) => Promise<numb
       },
     ],
     [
-      2,
+      1,
       'the active box is cut off',
       async ({ active, shop }) => {
         const { boots } = active;
@@ -74,7 +74,7 @@ const ROUNDS: [count: number, name: string, play: (round: Round) => Promise<numb
       },
     ],
     [
-      10,
+      11,
       'the boxes lose each other, but not the parent',
       async ({ chance, shop }) => {
         await shop.setIsolated(true);
@@ -83,7 +83,7 @@ const ROUNDS: [count: number, name: string, play: (round: Round) => Promise<numb
       },
     ],
     [
-      9,
+      11,
       'the standby is cut off',
       async ({ chance, shop, standby }) => {
         await shop.setCable(standby, false);

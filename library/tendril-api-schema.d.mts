@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 01b3b83cd8ac30a897498d428152d918c0dda858af1fd6182d2a9dde093ba6ab
+// 652a700f283a30c76fb36084d2b3de6b85fdbd351984fde5a3283de4d05b07b6
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -18389,7 +18389,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            verdict: "granted" | "denied" | "forced" | "none";
+            verdict: "granted" | "denied" | "forced" | "replaced" | "none";
           };
         };
       };

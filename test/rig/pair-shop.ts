@@ -146,12 +146,12 @@ export class PairShop {
 
   /** Drops packets silently, as a dead LTE link does. */
   async setUplink(isUp: boolean): Promise<void> {
-    const rule = `chain input { type filter hook input priority 0; iif lan ip daddr ${ROOT} drop; };`;
+    const rule = `chain input { type filter hook input priority 0; iif lan tcp dport 7443 drop; };`;
     await this.lan(`nft '${isUp ? 'flush ruleset' : `table ip uplink { ${rule} }`}'`);
   }
 
   async setCable({ name }: PairGuest, isPlugged: boolean): Promise<void> {
-    await this.lan(`ip link set ${name} ${isPlugged ? 'master lan' : 'nomaster'}`);
+    await this.lan(`ip link set ${name} ${isPlugged ? 'up' : 'down'}`);
   }
 
   /** Isolated boxes reach the router and the till, but not each other. */

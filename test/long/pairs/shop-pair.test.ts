@@ -171,7 +171,7 @@ test(
     await active.powerOn();
     await untilState('diverged');
     const mount =
-      'mount -o ro,noload $(losetup --read-only --find --show /var/lib/tendril-pair/mirror) /mnt';
+      'mount -t ext4 -o ro,noload $(losetup --read-only --find --show /var/lib/tendril-pair/mirror) /mnt';
     const file = active.name === 'box-c' ? '/disk/mirror' : '/mirror';
     const mounting = fromGuide(mount).replace('/mirror', file);
     expect(

@@ -76,7 +76,7 @@ export function register(group: Command, shell: Shell): void {
     .addOption(
       new Option(
         '--offline <mode>',
-        'who allows a takeover without the uplink (default: manual)',
+        'who allows a takeover without the uplink; manual by default',
       ).choices(OFFLINE_MODES),
     )
     .option('--dry-run', 'only check that the site can be paired')

@@ -1,11 +1,6 @@
-/** Decides whether `tendril up` starts a node, or the agent of a pair. Also has `tendril pair`. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { chooseDataDirectory } from '../../../adapters/file-store/choose-directory.ts';
-import { dataDirectoryFlag } from '../../../adapters/versions/launch.ts';
+/** Lets `tendril up` become the agent of a pair, and adds `tendril pair`. */
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { ProcessContext, UpFeature } from '../../../server/up/up-feature.ts';
-import { AGENT_VARIABLE, hasPairFlag, homeOf, isPairedNode, recordFileOf } from './paths.ts';
 
 interface PairService extends Pick<ProcessContext, 'restart' | 'untilStarted'> {
   /** The node's own agent, which runs its instances. */
@@ -24,16 +19,6 @@ export const pairsInProcess: UpFeature<PairService> = {
       load: () => import('./pair-command.ts'),
     },
   ],
-  async runInstead(words, software) {
-    if (isPairedNode() || words.includes('--help') || words.includes('-h')) return null;
-    const directory =
-      process.env[AGENT_VARIABLE] ??
-      (await chooseDataDirectory({ option: dataDirectoryFlag(words), environment: process.env }));
-    // The box that remains when a pair ends may still have the flag.
-    const isRemaining = existsSync(join(directory, 'format.json')) && existsSync(homeOf(directory));
-    const isJoining = hasPairFlag(words) && !isRemaining;
-    if (!isJoining && !existsSync(recordFileOf(directory))) return null;
-    return (await import('./box/start.ts')).startBox(directory, words, software);
-  },
+  runInstead: async (words, software) => (await import('./box/start.ts')).startBox(words, software),
   createService: ({ restart, untilStarted }) => ({ restart, untilStarted }),
 };

@@ -40,6 +40,8 @@ const STANDBY_WAIT_MS = 1_000;
 const START_WAIT_MS = 4_000;
 /** And once they have, DRBD gets this long to connect before an owner starts without it. */
 const LINK_WAIT_MS = 15_000;
+/** A box that wins within this time starts at once, although a hung one may have the address. */
+const PROMPT_MS = 15_000;
 /** A reset does not wait for longer than this for a disk that may be dead. */
 const RESET_MS = 5_000;
 
@@ -295,9 +297,11 @@ export class BoxAgent {
     const { partner, self } = file.current;
     await file.change({ term });
     this.arbitration.forget();
+    // After a longer doubt, a person may have let the other box continue without the arbiter.
+    const nowMs = clock.elapsedMs();
+    const isPrompt = !this.#isRestarted && nowMs - (this.#doubtSinceMs ?? nowMs) < PROMPT_MS;
+    this.#isFreeUntilMs = isPrompt ? nowMs + PROMPT_MS : 0;
     [this.#isRestarted, this.#doubtSinceMs] = [false, null];
-    // A frozen box may still have the address, but it can no longer write.
-    this.#isFreeUntilMs = clock.elapsedMs() + ANNOUNCE_MS;
     this.#takenAtMs.delete('announce');
     if (term.active !== self.id && this.intent === 'switch') this.intent = 'serve';
     const active = term.active === self.id ? self.name : partner?.name;

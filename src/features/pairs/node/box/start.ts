@@ -3,13 +3,16 @@
  * process first starts again with the agent's folder as its data directory.
  */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { chooseDataDirectory } from '../../../../adapters/file-store/choose-directory.ts';
 import { systemClock as clock } from '../../../../adapters/system-clock/clock.ts';
+import { dataDirectoryFlag } from '../../../../adapters/versions/launch.ts';
 import { must } from '../../../../core/base/assert.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { isWithin } from '../../../../core/model/spec/host-folders.ts';
 import type { Logger } from '../../../../ports/logger.ts';
-import { AGENT_VARIABLE, hasPairFlag, homeOf, recordFileOf } from '../paths.ts';
+import { AGENT_VARIABLE, hasPairFlag, homeOf, isPairedNode, recordFileOf } from '../paths.ts';
 
 const STRING = { type: 'string' } as const;
 const OPTIONS = {
@@ -19,8 +22,20 @@ const OPTIONS = {
   'token-file': STRING,
 };
 
-/** Resolves to the exit code. */
-export async function startBox(
+/** Resolves to the exit code, or to null if this process is to be an ordinary node. */
+export async function startBox(words: readonly string[], software: string): Promise<number | null> {
+  if (isPairedNode() || words.includes('--help') || words.includes('-h')) return null;
+  const directory =
+    process.env[AGENT_VARIABLE] ??
+    (await chooseDataDirectory({ option: dataDirectoryFlag(words), environment: process.env }));
+  // The box that remains when a pair ends may still have the flag.
+  const isRemaining = existsSync(join(directory, 'format.json')) && existsSync(homeOf(directory));
+  const isJoining = hasPairFlag(words) && !isRemaining;
+  if (!isJoining && !existsSync(recordFileOf(directory))) return null;
+  return runBox(directory, words, software);
+}
+
+async function runBox(
   directory: string,
   words: readonly string[],
   software: string,
