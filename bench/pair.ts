@@ -143,8 +143,13 @@ async function playRounds(
   context: BenchContext,
 ): Promise<Figure[]> {
   const random = new Prng(SEED);
-  const rounds = ROUNDS.flatMap(([count, name, play]) =>
-    Array.from({ length: context.isQuick ? 1 : count }, () => ({ name, play, at: random.next() })),
+  // The timed rounds come first, while the machine is as it was for the plain start.
+  const rounds = ROUNDS.flatMap(([count, name, play], row) =>
+    Array.from({ length: context.isQuick ? 1 : count }, () => ({
+      name,
+      play,
+      at: row && random.next(),
+    })),
   ).sort((one, other) => one.at - other.at);
   const [failoversMs, lost] = [[] as number[], new Set<number>()];
   for (const [index, { name, play }] of rounds.entries()) {

@@ -222,7 +222,9 @@ test('the standby takes over when the disk of the active box hangs', OPTIONS, as
   const { boots } = active;
   // A full system disk must not keep the standby from recording its term.
   await standby.sh('fallocate -l 9G /full || true; cat /dev/zero >>/full || true', WAIT_MS);
-  await active.sh('fsfreeze --freeze /');
+  // Without the bit for bus mastering, a PCI device finishes no request until the next reset.
+  await active.sh(String.raw`for disk in vdc vda; do
+    printf '\3' | dd of=/sys/block/$disk/device/../config bs=1 seek=4 conv=notrunc; done`);
   await active.untilBooted(boots + 1);
   await shop.untilSale();
   await standby.sh('rm /full');

@@ -23,6 +23,7 @@ import { Arbitration } from './arbitration.ts';
 import { Mirror, type MirrorReading } from './mirror.ts';
 import { BoxNetwork, hasCarrier, isAnswered } from './network.ts';
 import { mountMirror, SupervisedNode, unmountMirror } from './supervised-node.ts';
+import { Watchdog } from './watchdog.ts';
 import { PartnerLink, type PartnerLinkComponents, type AgentReport } from './partner-link.ts';
 import type { PairFile } from './record.ts';
 import { problemOf, succeeds } from './run.ts';
@@ -68,6 +69,7 @@ export class BoxAgent {
   readonly node: SupervisedNode;
   readonly peer: PartnerLink;
   readonly arbitration: Arbitration;
+  readonly watchdog = new Watchdog();
   /** Notified after each round. */
   readonly rounds = new Condition();
   /** `unpair` keeps the term owned, like `stop`, while the site continues. */
@@ -127,7 +129,10 @@ export class BoxAgent {
       this.latest = facts;
       this.peer.send();
       this.rounds.notifyAll();
-      if (isDone(facts)) return;
+      const isOver = isDone(facts);
+      // In an owned term, no other box could take over after a reset.
+      this.watchdog.feed(!isOver && facts.mirror.isPrimary && isOpen(facts.term));
+      if (isOver) return;
       let waitMs = POLL_MS;
       try {
         const step = nextStep(facts);

@@ -106,6 +106,7 @@ class AgentLife {
     await agent.mirror
       .open()
       .catch((error: unknown) => this.#fail('cannot attach the disk', error));
+    await agent.watchdog.open();
     await agent.peer.start();
     for (;;) {
       await agent.runUntil((facts) => this.#isInterrupted(facts));
