@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import type { PairView } from '../../src/features/pairs/core/schema.ts';
-import { buildGuestFiles, type BoxFiles, PairGuest } from './pair-guest.ts';
+import { type BoxFiles, buildGuestFiles, PairGuest } from './pair-guest.ts';
 import { buildPostgresImage, POSTGRES_DATA } from './postgres-image.ts';
 import { PROGRAM } from './tendril-process.ts';
 import { until } from './until.ts';

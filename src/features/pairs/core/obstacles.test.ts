@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { isHostAddress, isSameNetwork, lanAddressOf, mirrorAddressOf } from './addresses.ts';
 import { listUnmirroredFolders } from './folders.ts';
 import {
+  type BoxMachine,
   findMachineObstacles,
   findSiteObstacles,
-  type BoxMachine,
   type SiteFacts,
 } from './obstacles.ts';
 

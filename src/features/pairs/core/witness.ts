@@ -16,7 +16,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { pairLimits } from './limits.ts';
-import { type TermGrant, grantTerm } from './rules.ts';
+import { grantTerm, type TermGrant } from './rules.ts';
 import type { WitnessCall, WitnessVerdict } from './schema.ts';
 
 interface WitnessedPair {

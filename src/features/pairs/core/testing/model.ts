@@ -9,12 +9,12 @@ import {
   type BoxReport,
   type BoxStep,
   forceTerm,
-  type TermGrant,
   grantTerm,
   isOpen,
   nextStep,
   reportOf,
   type Term,
+  type TermGrant,
 } from '../rules.ts';
 
 type Side = 0 | 1;

@@ -22,11 +22,11 @@ import { homeOf } from '../paths.ts';
 import { Arbitration } from './arbitration.ts';
 import { Mirror, type MirrorReading } from './mirror.ts';
 import { BoxNetwork, hasCarrier, isAnswered } from './network.ts';
-import { mountMirror, SupervisedNode, unmountMirror } from './supervised-node.ts';
-import { Watchdog } from './watchdog.ts';
-import { PartnerLink, type PartnerLinkComponents, type AgentReport } from './partner-link.ts';
+import { type AgentReport, PartnerLink, type PartnerLinkComponents } from './partner-link.ts';
 import type { PairFile } from './record.ts';
 import { problemOf, succeeds } from './run.ts';
+import { mountMirror, SupervisedNode, unmountMirror } from './supervised-node.ts';
+import { Watchdog } from './watchdog.ts';
 
 const POLL_MS = 250;
 const RETRY_MS = 1_000;

@@ -16,7 +16,7 @@ import { readMachineFacts, refuseObstacles } from './machine-facts.ts';
 import { PLACEHOLDER } from './moves.ts';
 import { findLan, setLanAddress } from './network.ts';
 import { dialBox } from './partner-link.ts';
-import { boxSchema, createBox, parsePairToken, PairFile, termSchema } from './record.ts';
+import { boxSchema, createBox, PairFile, parsePairToken, termSchema } from './record.ts';
 import { problemOf } from './run.ts';
 
 const RETRY_MS = 3_000;

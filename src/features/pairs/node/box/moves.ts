@@ -12,14 +12,14 @@ import { removeFolder } from '../../../../io/remove-folder.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import { homeOf, recordFileOf } from '../paths.ts';
 import type { Mirror } from './mirror.ts';
+import type { PairFile } from './record.ts';
+import { run, succeeds } from './run.ts';
 import {
   isMirrorMounted,
   mountMirror,
   type SupervisedNode,
   unmountMirror,
 } from './supervised-node.ts';
-import type { PairFile } from './record.ts';
-import { run, succeeds } from './run.ts';
 
 /** Makes a Tendril that knows nothing of the pair refuse the directory. */
 export const PLACEHOLDER = 'PAIRED';
