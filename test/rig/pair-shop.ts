@@ -28,8 +28,8 @@ services:
     restart: always
     environment: { POSTGRES_HOST_AUTH_METHOD: trust }
     ports: ["5432:5432"]
-    volumes: ["pgdata:${POSTGRES_DATA}"]
-volumes: { pgdata: {} }
+    volumes: ["pgdata:${POSTGRES_DATA}", "empty:/empty"]
+volumes: { empty: {}, pgdata: {} }
 `;
 
 export class PairShop {

@@ -4,16 +4,18 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename } from 'node:fs/promises';
+import { mkdir, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { VOLUME_ID_PATTERN, type VolumeReport } from '../../core/model/messages/volume-ids.ts';
+import { isWithin } from '../../core/model/spec/host-folders.ts';
 import { VOLUME_PATTERN } from '../../core/model/spec/volume.ts';
 import { syncFolder } from '../../io/replace-file.ts';
 import { readEvenIfDamaged, type Store } from '../../ports/store.ts';
+import { ioErrorCode } from '../shared/linux/io-errors.ts';
 
 const DOCUMENT = 'volumes.json';
 
@@ -103,6 +105,44 @@ export async function setVolumesAside(
     if (name !== 'lost+found' && !name.startsWith('.former-'))
       await rename(join(volumes, name), join(aside, name));
   for (const folder of [aside, volumes]) await syncFolder(folder);
+}
+
+/**
+ * Returns a folder's identity, or null if the path is not a folder. It combines the inode number
+ * with the creation time, because file systems reuse inode numbers.
+ */
+export async function inodeOf(path: string): Promise<string | null> {
+  try {
+    const found = await stat(path, { bigint: true });
+    return found.isDirectory() ? `${found.ino}-${found.birthtimeNs}` : null;
+  } catch (error) {
+    if (ioErrorCode(error) !== 'ENOENT') throw error;
+    return null;
+  }
+}
+
+/**
+ * Makes the folders in a whole copy of a data directory count as the data of their volumes, if the
+ * originals did. The copy, whose list is in `store`, is about to be used at `directory`.
+ */
+export async function acceptCopiedVolumes(
+  store: Store,
+  { directory, source, target }: Readonly<Record<'directory' | 'source' | 'target', string>>,
+): Promise<void> {
+  const list = new UsedVolumes(store);
+  const isIntact = async ({ filesAt, path }: WatchedFolder) =>
+    isWithin(path, directory) &&
+    filesAt?.folderId === (await inodeOf(source + path.slice(directory.length)));
+  for (const [volume, used] of await list.read()) {
+    const [original, copy] = await Promise.all(
+      [source, target].map((folder) => inodeOf(join(folder, 'volumes', volume))),
+    );
+    const moved = copy && original === used.inode && { inode: copy, location: undefined };
+    const watched = used.watched?.map(async (folder) =>
+      (await isIntact(folder)) ? { ...folder, filesAt: undefined } : folder,
+    );
+    await list.set(volume, { ...used, ...moved, watched: watched && (await Promise.all(watched)) });
+  }
 }
 
 export class UsedVolumes {

@@ -69,7 +69,13 @@ import { makePrivate } from '../shared/linux/private-folder.ts';
 import { findLocation } from './host-folder-probe.ts';
 import { HostFolders } from './host-folders.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
-import { createVolumeId, reportPaths, type UsedVolume, UsedVolumes } from './used-volumes.ts';
+import {
+  createVolumeId,
+  inodeOf,
+  reportPaths,
+  type UsedVolume,
+  UsedVolumes,
+} from './used-volumes.ts';
 import { DraftedVolumeFiles } from './volume-files.ts';
 
 /** The extension of a file beside a volume, with the id that the volume had when it was seeded. */
@@ -556,20 +562,6 @@ function idFileOf(volume: string): string {
 
 function namesIn(directory: string): Promise<readonly string[]> {
   return readdir(directory).catch(() => []);
-}
-
-/**
- * Returns a folder's identity, or null if the path is not a folder. It combines the inode number
- * with the creation time, because file systems reuse inode numbers.
- */
-async function inodeOf(path: string): Promise<string | null> {
-  try {
-    const found = await stat(path, { bigint: true });
-    return found.isDirectory() ? `${found.ino}-${found.birthtimeNs}` : null;
-  } catch (error) {
-    if (ioErrorCode(error) !== 'ENOENT') throw error;
-    return null;
-  }
 }
 
 /** Returns false if the folder already existed. */

@@ -28,7 +28,10 @@ const PLACEHOLDER_TEXT =
   'After the pair has ended, delete this folder to use the box for something else.\n';
 /** Their files never change, so they can be copied while the site runs. */
 const IMMUTABLE = ['layers', 'blobs'];
-/** It must not outlive the agent, whose successor may give the folders other roles. */
+/**
+ * It must not outlive the agent, whose successor may give the folders other roles. The node makes a
+ * new reserve of disk space, because a copy would be sparse.
+ */
 const RSYNC = [
   'setpriv',
   '--pdeathsig',
@@ -37,6 +40,8 @@ const RSYNC = [
   '-aHAXS',
   '--numeric-ids',
   '--modify-window=-1',
+  '--exclude=/lost+found',
+  '--exclude=/reserve',
 ] as const;
 
 interface MoveComponents {
@@ -63,7 +68,7 @@ export async function moveIn(
       await succeeds(...RSYNC, ...folders, '--exclude=/*', `${directory}/`, draft);
     });
     await node.stopEverything();
-    await copy(directory, draft);
+    await copy(directory, draft, directory);
     await run('umount', draft);
   } catch (error) {
     await succeeds('umount', draft);
@@ -99,7 +104,7 @@ export async function moveOut({ file, node }: MoveComponents): Promise<void> {
     // The launcher must find a whole version at any moment.
     await run(...RSYNC, '--exclude=/versions/current', `${source}/`, directory);
     await run('sync', '--file-system', directory);
-    await copy(source, directory);
+    await copy(source, directory, directory);
     await unmountMirror(source);
   } catch (error) {
     await clearDirectory(directory);
@@ -121,16 +126,13 @@ async function createMountPoint(directory: string): Promise<string> {
   return folder;
 }
 
-/** The copy of the disk's reserve would be sparse, so the node has to make a new one. */
-async function copy(source: string, target: string): Promise<void> {
-  await run(
-    ...RSYNC,
-    '--delete',
-    '--exclude=/lost+found',
-    '--exclude=/reserve',
-    `${source}/`,
-    target,
-  );
-  await forgetOrigin(join(target, 'documents'));
+/** The node will find the copy at `directory`. */
+async function copy(source: string, target: string, directory: string): Promise<void> {
+  await run(...RSYNC, '--delete', `${source}/`, target);
+  const documents = join(target, 'documents');
+  const { FileStore } = await import('../../../../adapters/file-store/store.ts');
+  const { acceptCopiedVolumes } = await import('../../../../adapters/native/used-volumes.ts');
+  await acceptCopiedVolumes(new FileStore(documents), { directory, source, target });
+  await forgetOrigin(documents);
   await run('sync', '--file-system', target);
 }
