@@ -9,7 +9,7 @@
  */
 
 import { type Dirent, existsSync } from 'node:fs';
-import { chmod, mkdir, open, readdir, rename, rmdir, stat } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, rename, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
