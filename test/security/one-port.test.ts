@@ -53,7 +53,7 @@ async function operations(): Promise<Operation[]> {
   );
 }
 
-test('without a certificate or token, the API offers only health, joining and signed webhooks', async () => {
+test('without a certificate or token, the API offers only health, joining, the witness and webhooks', async () => {
   const all = await operations();
   expect(all.length).toBeGreaterThan(20);
   const answered: string[] = [];
@@ -72,6 +72,7 @@ test('without a certificate or token, the API offers only health, joining and si
     answered.push(`${id} ${plain.status} ${codeOf(plain)}`.trim());
   }
   expect(answered.sort()).toEqual([
+    'askWitness 400 invalid_request',
     'enrol 400 invalid_request',
     'getCa 200',
     'getInstallScript 200',
