@@ -129,7 +129,15 @@ export class Thief {
     const statuses = new Map<string, number>();
     // These fields are valid at the routes that validate a body before they check the membership.
     const csrPem = tls && makeCertificateRequest(tls.key, LOST_SITE);
-    const fields = { csrPem, number: 1, reason: '', url: NOWHERE, caFingerprint: '0'.repeat(64) };
+    const hash = '0'.repeat(64);
+    const fields = {
+      csrPem,
+      number: 1,
+      reason: '',
+      url: NOWHERE,
+      caFingerprint: hash,
+      secretHash: hash,
+    };
     for (const route of this.#routes) {
       const body = /^(POST|PUT|PATCH)/.test(route) ? fields : undefined;
       const { socket, status } = await probe({ agent, port, token }, route, body);

@@ -51,7 +51,7 @@ export type PairResponse = z.output<typeof pairResponseSchema>;
 export const pairTokenSchema = z.strictObject({ token: z.string() });
 
 export const REGISTER_PATH = '/v1/children/pair';
-export const registrationSchema = z.strictObject({ secretHash: boundedString(64) });
+export const registrationSchema = z.object({ secretHash: boundedString(64) });
 export const witnessSchema = z.object({ witness: z.string() });
 
 export const WITNESS_PATH = '/v1/witness';
