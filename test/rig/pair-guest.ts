@@ -18,7 +18,7 @@ import { until } from './until.ts';
 const run = promisify(execFile);
 const CACHE = '/var/cache/tendril-tests';
 /** Change the number when the recipe changes. */
-const SYSTEM_DISK = join(CACHE, 'pair-system-1.img');
+const SYSTEM_DISK = join(CACHE, 'pair-system-2.img');
 const BOOT_MS = 180_000;
 /** What the Debian package depends on, and then what the guide adds for a pair. */
 const PACKAGES = [
@@ -29,7 +29,7 @@ const PACKAGES = [
 /** The second serial port takes a command on each line, and returns its exit code and output. */
 const COMMAND_LOOP = `stty raw -echo; echo ready
 while read -r id line; do
-  { out=$(echo "$line" | base64 -d | sh -e 2>&1); echo "$id $? $(echo "$out" | base64 -w0)"; } </dev/null &
+  { out=$(echo "$line" | base64 -d | sh -e 2>&1); echo "$id $? $(printf %s "$out" | base64 -w0)"; } </dev/null &
 done`;
 
 /** Leaves out the parts of a boot that only cost time in emulation. */
