@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 652a700f283a30c76fb36084d2b3de6b85fdbd351984fde5a3283de4d05b07b6
+// 82fab69bf3ee789c5854189feb998aa49f86f3e91015a246358eb309da8946a4
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
