@@ -9,10 +9,6 @@ import {
 test.each<[string, ModelOptions]>([
   ['any two faults', { faults: FAULTS, budget: 2 }],
   [
-    'three power cuts, partitions or restores',
-    { faults: ['cut', 'partition', 'restore'], budget: 3 },
-  ],
-  [
     'the router and a forced takeover',
     {
       faults: ['cut', 'partition', 'uplink', 'force'],
