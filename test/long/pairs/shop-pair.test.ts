@@ -12,7 +12,7 @@ import { throughout } from '../../rig/until.ts';
 const OPTIONS = { timeout: 3 * WAIT_MS };
 const GUIDE = readFileSync('docs/how-to/pairs.md', 'utf8').split('\n');
 const shop = new PairShop();
-let database = FLOATING;
+let database = '192.168.77.11';
 
 beforeAll(() => shop.open().then(() => undefined), OPTIONS.timeout);
 afterEach(async () => expect(await shop.findLostSales(database)).toEqual([]), OPTIONS.timeout);
@@ -41,7 +41,7 @@ async function joinWith(box: PairGuest, token: string, flags = ''): Promise<void
 
 test('a site that cannot pair is refused before anything changes', OPTIONS, async () => {
   const [box] = shop.boxes as [PairGuest];
-  shop.startTill('192.168.77.11');
+  shop.startTill(database);
   await box.sh(
     'mv /usr/bin/wg /; mount -t tmpfs none /usr/lib/modules/*/kernel/drivers/block/drbd; mv /usr/lib/modules/*/modules.dep.bin /',
   );
@@ -58,7 +58,6 @@ test('a site that cannot pair is refused before anything changes', OPTIONS, asyn
     expect(refusal).toContain(cause);
   expect(await refusalOf(fromGuide(PAIR))).toContain('stops once');
   expect(await box.sh('ls -d /var/lib/tendril*')).toBe('/var/lib/tendril');
-  database = '192.168.77.11';
 });
 
 test('one command pairs it, and a power cut during the copy loses nothing', OPTIONS, async () => {
