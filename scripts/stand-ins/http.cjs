@@ -1,3 +1,3 @@
 // An `import` of node:http evaluates all its exports, and `WebSocket` loads Node's undici. Going
-// through `require` reads only those that are used, which saves 7 MB in every process.
+// through `require` reads only those that are used, which saves about 5 MB of memory.
 module.exports = require('node:http');
