@@ -385,7 +385,7 @@ export class Agent {
     const findings =
       this.rebootPhase === 'idle'
         ? this.#checked
-        : { ...this.#checked, Rebooting: 'an operator has requested a reboot' };
+        : { ...this.#checked, Rebooting: 'it is about to reboot, or to move to its standby' };
     this.#lifecycle.faultsChanged(this.#resources.findings, findings, nowMs);
     this.#resources.findings = findings;
   }

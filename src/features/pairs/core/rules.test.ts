@@ -106,11 +106,17 @@ describe('a box', () => {
     expect(nextStep(facts)).toEqual({ do: 'ask' });
   });
 
-  test('hands over when its own disk has failed while it is the owner', () => {
+  test('gives the other box an owned term at once when its own disk has failed', () => {
     const facts = { self: 1, term: owned, peer: { ...peer, id: 2, term: owned } };
     const mirror = { ...linked, disk: 'failed', isPrimary: true } as const;
-    expect(nextStep(factsOf(facts, mirror))).toEqual({ do: 'allowAlone' });
-    expect(nextStep(factsOf(facts, { ...mirror, mayWriteAlone: true }))).toEqual({ do: 'demote' });
+    const term = { ...owned, epoch: 6, active: 2 };
+    expect(nextStep(factsOf(facts, mirror))).toEqual({ do: 'record', term });
+    expect(nextStep(factsOf({ ...facts, term }, mirror))).toEqual({ do: 'reset' });
+  });
+
+  test('does not hand over to a disk that it cannot compare with its own', () => {
+    const facts = { self: 1, term: owned, hadGap: true, peer: { ...peer, id: 2, term: owned } };
+    expect(nextStep(factsOf(facts, { ...linked, disk: 'failed', mayWriteAlone: true }))).toBeNull();
   });
 
   test('compares its disk with that of a living partner before it starts again as the owner', () => {

@@ -22,7 +22,7 @@ export type BoxId = number;
 export type Arbiter =
   | { readonly type: 'active' }
   | { readonly type: 'router' }
-  /** The id changes when the parent is restored, so that it cannot grant a term twice. */
+  /** The id changes when the parent restarts, so that it cannot grant a term twice. */
   | { readonly type: 'parent'; readonly witness: string };
 
 export interface Term {
@@ -104,7 +104,11 @@ function stepOfOwner(facts: BoxFacts): BoxStep | null {
     mirror.mayWriteAlone
       ? { do: 'forbidAlone' }
       : { do: 'record', term: { epoch: term.epoch + 1, active, arbiter: reachable } };
-  const isLeaving = partner !== null && (intent === 'switch' || mirror.disk === 'failed');
+  const isLeaving = partner !== null && intent === 'switch';
+  // A failed disk misses each write, so the other box gets an owned term, and gets it at once.
+  // DRBD checks that the other disk is current only for a box that was running on the failed one.
+  if (partner !== null && mirror.disk === 'failed' && (mirror.isPrimary || isLeaving))
+    return endTerm(term, partner);
   if (isLeaving && !mirror.isPrimary) return startTerm(partner);
   const isOpening = !isLeaving && intent === 'serve' && reachable.type !== 'active';
   if (partner !== null && isOpening && mirror.isPrimary) return startTerm(self);
@@ -125,20 +129,20 @@ function mayStart({ hadGap, hasWaited, mirror, peer }: BoxFacts): boolean {
 function stepInOpenTerm(facts: BoxFacts): BoxStep | null {
   const { intent, mirror, peer, request, self, term } = facts;
   const isActive = term.active === self;
-  const endTerm = (active: BoxId): BoxStep => ({
-    do: 'record',
-    term: { epoch: term.epoch + 1, active, arbiter: OWNED },
-  });
   // Only on request, because the standby must not yield to a box that has just died.
   if (!isActive && agrees(facts) && peer?.wantsNewTerm && peer.hasGoodDisk)
-    return endTerm(term.active);
-  if (request === 'granted') return endTerm(self);
+    return endTerm(term, term.active);
+  if (request === 'granted') return endTerm(term, self);
   if (request === 'none' && shouldAsk(facts))
     return isActive || mirror.link === 'off' ? { do: 'ask' } : { do: 'disconnect' };
   const isReady = !isInDoubt(facts) && agrees(facts) && !mirror.isPeerPrimary;
   return isActive && isReady && !mirror.isPrimary && mirror.disk === 'good' && intent === 'serve'
     ? { do: 'promote' }
     : null;
+}
+
+function endTerm({ epoch }: Term, owner: BoxId): BoxStep {
+  return { do: 'record', term: { epoch: epoch + 1, active: owner, arbiter: OWNED } };
 }
 
 function shouldAsk(facts: BoxFacts): boolean {

@@ -3,7 +3,8 @@
  * a site, the status of its own pair.
  *
  *  - pairs/witness-has-memory: A witness's id changes whenever it may have forgotten a grant, and
- *    it grants only terms that name its id. Both boxes have then agreed on the term since.
+ *    it grants only terms that name its id. Both boxes have then agreed on the term since. A
+ *    process cannot tell whether its disk has returned to a snapshot, so each start counts.
  */
 import { ok } from '../../../core/base/result.ts';
 import type { PairStatus } from '../../../core/model/sites/pair.ts';
@@ -61,25 +62,24 @@ export function findPair(state: OrchestratorState, site: string): WitnessedPair 
   return record && !record.isRevoked && record.joinedWith === pair?.joinedWith ? pair : undefined;
 }
 
-/** The epoch of the state changes with each restore and each recovery from a lost quorum. */
-export function witnessIdOf(state: OrchestratorState, pair: WitnessedPair): string {
-  return `${state.epoch}.${pair.registeredAtMs}.${pair.secretHash.slice(0, 8)}`;
+/** `run` is random, and exists only in the memory of the leader's process. */
+export function witnessIdOf(run: string, pair: WitnessedPair): string {
+  return `${run}.${pair.registeredAtMs}.${pair.secretHash.slice(0, 8)}`;
 }
 
-type BoxCall = Omit<WitnessCall, 'secret'>;
+type BoxCall = Omit<WitnessCall, 'secret'> & { readonly run: string };
 
 /** What the log already says about the call. `due` needs an entry first. */
 export function judgeCall(
   state: OrchestratorState,
-  { box, isWaiting, site, term }: BoxCall,
+  { box, isWaiting, run, site, term }: BoxCall,
   nowMs: number,
 ): Exclude<WitnessVerdict, 'forced' | 'replaced'> | 'due' {
   const pair = findPair(state, site);
   if (!pair) return 'none';
   if (!term) return isWaiting && nowMs < (pair.forcedUntilMs ?? 0) ? 'due' : 'none';
-  if (term.witness !== witnessIdOf(state, pair)) return 'none';
   const grant = grantTerm(pair.grant, { epoch: term.epoch, box });
-  if (grant !== pair.grant) return 'due';
+  if (grant !== pair.grant) return term.witness === witnessIdOf(run, pair) ? 'due' : 'none';
   return grant.epoch === term.epoch && grant.box === box ? 'granted' : 'denied';
 }
 

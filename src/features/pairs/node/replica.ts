@@ -1,4 +1,5 @@
 /** Pairs on a replica: the witness for the sites below it, and the routes of its own pair. */
+import { randomBytes } from 'node:crypto';
 import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { TokenBucket } from '../../../core/base/token-bucket.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -37,6 +38,7 @@ export const pairsOnReplica: ReplicaFeature = {
 };
 
 function createWitness({ clock, core, driver }: ReplicaFeatureComponents): WitnessService {
+  const run = randomBytes(9).toString('base64url');
   const budgets = new Map<string, TokenBucket>();
   const write = async (request: Extract<PairRequest, { site: string }>) => {
     const { pairWriteEachMs: oneEachMs, pairWritesAtOnce: burst } = pairLimits;
@@ -60,9 +62,10 @@ function createWitness({ clock, core, driver }: ReplicaFeatureComponents): Witne
         await write({ type: 'registerPair', site, secretHash });
       const pair = findPair(core.state, site);
       if (!pair) throw new CodedError('not_a_member', site);
-      return witnessIdOf(core.state, pair);
+      return witnessIdOf(run, pair);
     },
-    async decide({ secret, ...call }) {
+    async decide({ secret, ...asked }) {
+      const call = { ...asked, run };
       const [pair, hash] = [findPair(core.state, call.site), hashSecret(secret)];
       if (pair?.secretHash !== hash) return pair?.formerHashes.includes(hash) ? 'replaced' : 'none';
       const known = judgeCall(core.state, call, clock.nowMs());

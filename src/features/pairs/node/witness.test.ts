@@ -2,7 +2,6 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { painter } from '../../../cli/output/painter.ts';
 import { must } from '../../../core/base/assert.ts';
 import type { PairStatus } from '../../../core/model/sites/pair.ts';
-import { apply } from '../../../core/orchestrator/state/apply.ts';
 import type { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { formatSite } from '../../../services/sites/cli/describe-site.ts';
 import { formatSites } from '../../../services/sites/cli/status-table.ts';
@@ -13,14 +12,15 @@ import { findPair, judgeCall, witnessIdOf } from '../core/witness.ts';
 let tree: TestTree;
 let root: TestOrchestrator;
 let ulm: TestOrchestrator;
+let run: string;
 
 const register = (secretHash = 'secret') => {
   root.request({ type: 'registerPair', site: 'ulm', secretHash });
-  return witnessIdOf(root.core.state, must(findPair(root.core.state, 'ulm'), 'the pair'));
+  return witnessIdOf(run, must(findPair(root.core.state, 'ulm'), 'the pair'));
 };
 
 function ask(box: number, epoch: number, witness: string) {
-  const call = { site: 'ulm', box, name: `box-${box}`, term: { epoch, witness } };
+  const call = { site: 'ulm', run, box, name: `box-${box}`, term: { epoch, witness } };
   if (judgeCall(root.core.state, call, root.nowMs) === 'due')
     root.request({ type: 'grantPair', ...call });
   return judgeCall(root.core.state, call, root.nowMs);
@@ -28,7 +28,7 @@ function ask(box: number, epoch: number, witness: string) {
 
 beforeEach(() => {
   tree = new TestTree();
-  root = tree.root;
+  [root, run] = [tree.root, 'first'];
   ulm = tree.add('ulm');
   tree.pass(2_000);
 });
@@ -39,15 +39,15 @@ describe('the witness', () => {
     const entries = root.entries.length;
     expect([ask(2, 4, witness), ask(1, 4, witness)]).toEqual(['granted', 'denied']);
     tree.restart(root);
+    run = 'second';
     expect([ask(1, 4, witness), ask(2, 4, witness)]).toEqual(['denied', 'granted']);
     expect(root.entries.slice(entries).filter((one) => one.includes('grantPair'))).toHaveLength(1);
-    expect([ask(1, 6, witness), ask(2, 4, witness)]).toEqual(['granted', 'denied']);
+    expect([ask(1, 6, register()), ask(2, 4, witness)]).toEqual(['granted', 'denied']);
   });
 
-  test('grants no earlier term after a restore (pairs/witness-has-memory)', () => {
+  test('grants no earlier term after a restart (pairs/witness-has-memory)', () => {
     const before = register();
-    const command = { type: 'recovered', id: 'r', name: 'root', former: [], epoch: 'new' } as const;
-    apply(root.core.state, { atMs: root.nowMs, command });
+    run = 'second';
     expect(ask(1, 4, before)).toBe('none');
     expect(ask(1, 6, register())).toBe('granted');
   });
@@ -68,7 +68,7 @@ describe('the witness', () => {
 
   test('passes an ordered takeover to one waiting box, for a limited time', () => {
     register();
-    const call = { site: 'ulm', box: 1, name: 'box-1', isWaiting: true };
+    const call = { site: 'ulm', run, box: 1, name: 'box-1', isWaiting: true };
     const judge = (more = {}, laterMs = 0) =>
       judgeCall(root.core.state, { ...call, ...more }, root.nowMs + laterMs);
     expect(judge()).toBe('none');

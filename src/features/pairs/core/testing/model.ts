@@ -229,9 +229,11 @@ function askWitness(world: World, side: Side, { arbiter, epoch }: Term): void {
   const { witness } = world;
   const box = world.boxes[side];
   box.sent = null;
-  if (arbiter.type !== 'parent' || arbiter.witness !== witness.id) return;
-  witness.grant = grantTerm(witness.grant, { epoch, box: side });
-  const isGranted = witness.grant.epoch === epoch && witness.grant.box === side;
+  const grant = grantTerm(witness.grant, { epoch, box: side });
+  const isKnown = arbiter.type === 'parent' && arbiter.witness === witness.id;
+  if (grant !== witness.grant && !isKnown) return;
+  witness.grant = grant;
+  const isGranted = grant.epoch === epoch && grant.box === side;
   if (box.request === 'pending' && box.term.epoch === epoch)
     box.request = isGranted ? 'granted' : 'denied';
 }
@@ -302,16 +304,14 @@ function faultMoves(world: World, options: ModelOptions): Move[] {
         },
       ],
     ],
-    restore: [
-      [
-        'the parent is restored',
-        (next) => {
-          next.witness = { id: options.keepsWitnessId ? 'w' : `w${next.faults}`, grant: undefined };
-          next.reachable = online(next);
-          for (const box of next.boxes) if (box.request === 'denied') box.request = 'none';
-        },
-      ],
-    ],
+    restore: [undefined, world.witness.grant].map((grant) => [
+      grant ? 'the parent restarts' : 'the parent is restored',
+      (next) => {
+        next.witness = { id: options.keepsWitnessId ? 'w' : `w${next.faults}`, grant };
+        next.reachable = online(next);
+        for (const box of next.boxes) if (box.request === 'denied') box.request = 'none';
+      },
+    ]),
     switch: forEach('is told to switch', (_, box) => {
       if (box.isPrimary) box.intent = 'switch';
     }),

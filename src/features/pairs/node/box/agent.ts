@@ -37,9 +37,11 @@ const ANNOUNCE_MS = 30_000;
 const ATTACH_MS = 60_000;
 /** The active box asks at once, so that it keeps its role if only the link has failed. */
 const STANDBY_WAIT_MS = 1_000;
-/** After a start, the boxes get this long to find each other. */
-const START_WAIT_MS = 4_000;
-/** And once they have, DRBD gets this long to connect before an owner starts without it. */
+/**
+ * After a start, a box gives its partner this long to boot, and then DRBD this long to connect. A
+ * disk that failed just before a power cut has missed writes, which only DRBD's handshake shows.
+ */
+const BOOT_WAIT_MS = 60_000;
 const LINK_WAIT_MS = 15_000;
 /** A box that wins within this time starts at once, although a hung one may have the address. */
 const PROMPT_MS = 15_000;
@@ -89,7 +91,8 @@ export class BoxAgent {
   readonly #wake = new Condition();
   /** When each periodic action was last taken. */
   readonly #takenAtMs = new Map<string, number>();
-  readonly #startedAtMs: number;
+  /** When the mirror has had its chance to connect since the start. */
+  #patientUntilMs: number;
   #doubtSinceMs: number | null = null;
   /** Whether the term is from before this process. */
   #isRestarted = true;
@@ -105,7 +108,7 @@ export class BoxAgent {
     const wake = () => this.wake();
     this.#components = components;
     this.#init = init;
-    this.#startedAtMs = clock.elapsedMs();
+    this.#patientUntilMs = clock.elapsedMs() + BOOT_WAIT_MS;
     this.nodeSoftware = init.software;
     this.mirror = new Mirror(file.current);
     this.network = new BoxNetwork(record);
@@ -155,7 +158,8 @@ export class BoxAgent {
     const [mirror, report, nowMs] = [this.mirror.read(), this.peer.report, clock.elapsedMs()];
     this.#doubtSinceMs = isInDoubt({ mirror, term }) ? (this.#doubtSinceMs ?? nowMs) : null;
     const doubtMs = nowMs - (this.#doubtSinceMs ?? nowMs);
-    const upMs = nowMs - this.#startedAtMs;
+    const patienceMs = mirror.link === 'connected' ? 0 : report ? LINK_WAIT_MS : BOOT_WAIT_MS;
+    this.#patientUntilMs = Math.min(this.#patientUntilMs, nowMs + patienceMs);
     // A box whose disk hangs may keep repeating its last report.
     const hasGoodDisk = report?.hasGoodDisk === true && mirror.peerDisk !== 'failed';
     const canServe = report !== null && this.obstacleOf(report) === '';
@@ -171,9 +175,9 @@ export class BoxAgent {
       hadGap:
         this.#isRestarted || (term.arbiter.type === 'router' && this.arbitration.router.hadGap),
       request: this.arbitration.request,
-      hasWaited: isOpen(term)
-        ? mirror.isPrimary || (doubtMs >= STANDBY_WAIT_MS && upMs >= START_WAIT_MS)
-        : upMs >= LINK_WAIT_MS,
+      hasWaited:
+        mirror.isPrimary ||
+        (nowMs >= this.#patientUntilMs && (!isOpen(term) || doubtMs >= STANDBY_WAIT_MS)),
     };
   }
 

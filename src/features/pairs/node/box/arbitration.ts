@@ -78,7 +78,7 @@ export class Arbitration {
   /** Checks a standby's way to the parent, and lets a box that may not write ask for an order. */
   keepInTouch({ mirror, peer, self, term }: BoxFacts, isServing: boolean): void {
     const nowMs = this.#components.clock.elapsedMs();
-    const isWaiting = !isServing && !peer && isComplete(mirror.disk);
+    const isWaiting = !isServing && !peer?.hasGoodDisk && isComplete(mirror.disk);
     if (isWaiting !== (this.#waitingSinceMs !== null)) {
       this.#waitingSinceMs = isWaiting ? nowMs : null;
       if (isWaiting) this.#callAtMs = nowMs + WAITING_MS;
