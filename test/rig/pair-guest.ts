@@ -6,6 +6,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -83,7 +84,7 @@ export async function buildGuestFiles(folder: string): Promise<BoxFiles> {
 }
 
 export interface PairGuestInit {
-  /** Also the name of its tap device. */
+  /** Also the name of the tap device of eth0. That of eth1 ends in `-direct`. */
   readonly name: string;
   readonly address: string;
   readonly folder: string;
@@ -124,16 +125,19 @@ export class PairGuest {
       '-drive',
       `file=${file},format=raw,if=virtio,${more}`,
     ];
-    const mac = `52:54:00:00:00:${address.split('.')[3]}`;
+    const card = (tap: string, index: number) => [
+      ...['-netdev', `tap,id=${tap},ifname=${tap},script=no,downscript=no`, '-device'],
+      `virtio-net-pci,netdev=${tap},romfile=,mac=52:54:00:00:0${index}:${address.split('.')[3]}`,
+    ];
     const [program = '', ...words] = [
       ...[...inLan, 'qemu-system-x86_64', '-accel', 'tcg', '-m', '768', '-nodefaults'],
+      ...['-monitor', `unix:${this.#path('monitor')},server,nowait`],
       ...['-display', 'none', '-smbios', `type=1,serial=${name}-0001`],
       ...['-chardev', `file,id=log,append=on,path=${this.#path('log')}`, '-serial', 'chardev:log'],
       ...['-serial', 'stdio', '-kernel', files.kernel, '-initrd', files.initrd, '-append'],
       `console=ttyS0 ${LINUX_COMMAND_LINE} loglevel=4 systemd.show_status=0 systemd.hostname=${name}`,
       ...[...drive(disk), ...drive(files.programDisk, 'readonly=on'), ...drive(spare)],
-      ...['-netdev', `tap,id=lan,ifname=${name},script=no,downscript=no`],
-      ...['-device', `virtio-net-pci,netdev=lan,romfile=,mac=${mac}`, '-device', 'virtio-rng-pci'],
+      ...[...[name, `${name}-direct`].flatMap(card), '-device', 'virtio-rng-pci'],
       ...['-fw_cfg', `name=opt/tendril/env,string=ADDRESS=${address}`],
     ];
     const qemu = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -157,9 +161,10 @@ export class PairGuest {
     if (qemu?.kill('SIGKILL')) await once(qemu, 'exit');
   }
 
-  /** Stops or continues the whole machine. */
-  setPaused(isPaused: boolean): void {
-    this.#qemu?.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
+  /** Pulls or plugs the cable of eth0, in a way that the box notices. */
+  async setCarrier(isUp: boolean): Promise<void> {
+    const monitor = connect(this.#path('monitor'));
+    await once(monitor.end(`set_link ${this.name} ${isUp ? 'on' : 'off'}\n`).resume(), 'close');
   }
 
   /** Runs a script as root. Resolves with its output, and rejects if it fails. */

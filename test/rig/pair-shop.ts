@@ -52,6 +52,7 @@ export class PairShop {
     await run('ip', ['netns', 'add', this.#namespace]);
     await this.lan(`ip link set lo up; ip address add ${ROOT}/32 dev lo
       ip link add lan address 52:54:00:00:00:01 type bridge; ip link set lan up
+      ip link add direct type bridge; ip link set direct up
       ip address add 192.168.77.1/24 dev lan`);
     const [box] = await Promise.all([this.addBox('box-a'), this.startRoot()]);
     const token = await this.tendril('token create --role site --name ulm');
@@ -81,7 +82,8 @@ export class PairShop {
     const address = `192.168.77.${11 + this.boxes.length}`;
     const box = new PairGuest({ name, address, folder, files, inLan: this.#inLan });
     this.boxes.push(box);
-    await this.lan(`ip tuntap add ${name} mode tap; ip link set ${name} master lan up`);
+    await this.lan(`ip tuntap add ${name} mode tap; ip link set ${name} master lan up
+      ip tuntap add ${name}-direct mode tap; ip link set ${name}-direct master direct up`);
     await box.powerOn();
     return box;
   }

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { must } from '../../../src/core/base/assert.ts';
 import { changePackage } from '../../rig/packages.ts';
 import type { PairGuest } from '../../rig/pair-guest.ts';
 import { FLOATING, PairShop, WAIT_MS } from '../../rig/pair-shop.ts';
@@ -32,6 +33,8 @@ const refusalOf = (line: string) => shop.tendril(line).then(String, ({ stderr })
 const untilState = (state: string) =>
   shop.until(`the root shows ${state}`, async () => (await shop.site()).pair?.state === state);
 const isQuiet = (sinceMs: number) => () => shop.soldAtMs < sinceMs;
+const untilLogged = (box: PairGuest, text: string, from = box.log.length) =>
+  shop.until(`${box.name} logs "${text}"`, () => box.log.includes(text, from));
 const PAIR = 'tendril site pair ulm --address 192.168.1.10/24 --size 32Gi > token';
 
 async function joinWith(box: PairGuest, token: string, flags = ''): Promise<void> {
@@ -42,13 +45,9 @@ async function joinWith(box: PairGuest, token: string, flags = ''): Promise<void
 test('a site that cannot pair is refused before anything changes', OPTIONS, async () => {
   const [box] = shop.boxes as [PairGuest];
   shop.startTill(database);
-  await box.sh(
-    'mv /usr/bin/wg /; mount -t tmpfs none /usr/lib/modules/*/kernel/drivers/block/drbd; mv /usr/lib/modules/*/modules.dep.bin /',
-  );
+  await box.sh('rmmod drbd; mv /usr/bin/wg /usr/lib/modules/*/modules.dep.bin /');
   const refusal = await refusalOf('site pair ulm --address 192.168.77.1/24 --size 100Gi --yes');
-  await box.sh(
-    'mv /wg /usr/bin; mv /modules.dep.bin /usr/lib/modules/*/; umount /usr/lib/modules/*/kernel/drivers/block/drbd',
-  );
+  await box.sh('mv /wg /usr/bin; mv /modules.dep.bin /usr/lib/modules/*/');
   for (const cause of [
     'apt install wireguard-tools',
     'lacks the module drbd',
@@ -128,6 +127,43 @@ test(
     await joinWith(box, token, ' --pair-device /dev/vdc');
     expect((await shop.untilMirrored())[1]).toBe(box);
     expect(shop.sales.length).toBeGreaterThan(sold + 100);
+  },
+);
+
+test('the replaced box stays idle if it returns', OPTIONS, async () => {
+  const old = must(
+    shop.boxes.find(({ isOn }) => !isOn),
+    'the dead box',
+  );
+  await Promise.all([untilLogged(old, '"problem":"replaced"'), old.powerOn()]);
+  expect(await old.sh('cat /proc/drbd')).toContain('ro:Secondary/Unknown');
+  await shop.untilSale();
+  await old.cutPower();
+});
+
+test(
+  'a parent that returns to a disk snapshot does not let a stale box win (pairs/witness-has-memory)',
+  OPTIONS,
+  async () => {
+    await shop.stopRoot();
+    await shop.untilMirrored('manual');
+    // Without this file, the copy is as hard to detect as a snapshot.
+    await shop.lan('cp -a root snapshot; rm snapshot/documents/copy-marker-time');
+    await shop.startRoot();
+    const [active, standby] = await shop.untilMirrored();
+    await shop.setCable(standby, false);
+    await shop.untilSale(Date.now() + 8_000);
+    await Promise.all([active.cutPower(), shop.stopRoot()]);
+    await shop.lan('rm -r root; mv snapshot root');
+    await shop.startRoot();
+    await Promise.all([
+      untilLogged(standby, 'the arbiter cannot decide'),
+      shop.setCable(standby, true),
+    ]);
+    expect((await shop.pairAt(standby)).active).toBe(active.name);
+    await active.powerOn();
+    await shop.untilSale();
+    expect((await shop.untilMirrored())[0]).toBe(active);
   },
 );
 
@@ -230,6 +266,15 @@ test('the standby takes over when the disk of the active box hangs', OPTIONS, as
   expect((await shop.untilMirrored())[0]).toBe(standby);
 });
 
+test('the kernel resets an active box whose agent hangs', OPTIONS, async () => {
+  const [active, standby] = await shop.untilMirrored();
+  const { boots } = active;
+  await active.sh('kill -STOP $(systemctl show --value -p MainPID tendril)');
+  await active.untilBooted(boots + 1);
+  await shop.untilSale();
+  expect((await shop.untilMirrored())[0]).toBe(standby);
+});
+
 test('an upgrade takes the standby first', OPTIONS, async () => {
   const [active, standby] = await shop.untilMirrored();
   const file = await changePackage(shop.files.tarball, { version: '9.0.0' });
@@ -266,4 +311,28 @@ test('one command unpairs the site, and erases the standby', OPTIONS, async () =
     expect(
       await box.sh('losetup -l; wipefs /dev/vdc; find /var/lib/tendril-pair -name mirror'),
     ).toBe('');
+});
+
+test('over a direct cable, a box that loses the LAN hands the site over', OPTIONS, async () => {
+  const boxes = shop.boxes.filter(({ isOn }) => isOn);
+  const isFirst = (box: PairGuest) => database.endsWith(`.${11 + shop.boxes.indexOf(box)}`);
+  const [first, second] = (isFirst(must(boxes[0], 'a box')) ? boxes : boxes.toReversed()) as [
+    PairGuest,
+    PairGuest,
+  ];
+  await second.sh('systemctl stop tendril; rm -rf /var/lib/tendril /var/lib/tendril-pair');
+  const token = await shop.tendril(
+    `site pair ulm --address ${FLOATING}/24 --size 900Mi --cable eth1 --yes`,
+  );
+  await joinWith(second, token);
+  database = FLOATING;
+  shop.startTill();
+  // The new box has the installed version, and first fetches the site's.
+  expect(await shop.untilMirrored()).toEqual([first, second]);
+  expect(await second.sh('wg show interfaces')).toBe('');
+  expect(await second.sh('cat /sys/class/net/eth1/statistics/rx_bytes')).toMatch(/^\d{9,}$/);
+  await Promise.all([untilLogged(second, 'this box is active'), first.setCarrier(false)]);
+  await shop.untilSale();
+  await first.setCarrier(true);
+  expect(await shop.untilMirrored()).toEqual([second, first]);
 });
