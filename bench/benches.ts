@@ -44,7 +44,7 @@ export const benches: readonly BenchEntry[] = [
   {
     name: 'pair',
     needs: ['root', 'ip', 'busybox', 'debootstrap', 'pg_ctlcluster', 'qemu-system-x86_64'],
-    summary: 'failover of an emulated pair, lost sales and the cost of a commit, in 30 minutes',
+    summary: 'failover of an emulated pair, lost sales and the cost of a commit, in 40 minutes',
     load: async () => (await import('./pair.ts')).pair,
   },
   {

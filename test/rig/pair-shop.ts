@@ -199,6 +199,12 @@ export class PairShop {
     return this.soldAtMs;
   }
 
+  /** Resolves once the box logs the text again. */
+  async untilLogged(box: PairGuest, text: string): Promise<void> {
+    const from = box.log.length;
+    await this.until(`${box.name} logs "${text}"`, () => box.log.includes(text, from));
+  }
+
   /** The acknowledged sales that the database lacks. */
   async findLostSales(host = FLOATING): Promise<number[]> {
     const acknowledged = [...this.sales];

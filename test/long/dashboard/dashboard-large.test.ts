@@ -203,6 +203,17 @@ test('1,000 sites with 20 services each are listed problems first, and filtered'
   await expect.poll(names).toEqual(['shop-999', 'shop-99', 'shop-991', 'shop-995']);
 }, 120_000);
 
+test("a site's page shows the state of its pair, and since when", async () => {
+  const boxes = { active: 'box-a', standby: HTML, takeover: 'manual', problem: '' } as const;
+  const pair = { ...boxes, state: 'resyncing', sinceMs: Date.now() - 3 * 3_600_000 } as const;
+  rig.backend.putSite(siteViewOf('shop-1', { pair }));
+  await goTo(page, '#/sites/shop-1');
+  await page.getByText('resyncing for 3h').waitFor();
+  await page.getByText(`active: box-a, standby: ${HTML}, takeover: manual`).waitFor();
+  rig.backend.putSite(siteViewOf('shop-1', { pair, state: 'offline', offlineSinceMs: 0 }));
+  await page.getByText('resyncing at the last contact').waitFor();
+});
+
 test('a rollout to 1,000 sites has a mark for each, and lists failures first and in full', async () => {
   const reason = `${HTML} ${'cannot open the printer; '.repeat(8)}the end`;
   const sites = Array.from({ length: 1_000 }, (_, at): RolloutSiteView => {

@@ -33,8 +33,6 @@ const refusalOf = (line: string) => shop.tendril(line).then(String, ({ stderr })
 const untilState = (state: string) =>
   shop.until(`the root shows ${state}`, async () => (await shop.site()).pair?.state === state);
 const isQuiet = (sinceMs: number) => () => shop.soldAtMs < sinceMs;
-const untilLogged = (box: PairGuest, text: string, from = box.log.length) =>
-  shop.until(`${box.name} logs "${text}"`, () => box.log.includes(text, from));
 const PAIR = 'tendril site pair ulm --address 192.168.1.10/24 --size 32Gi > token';
 
 async function joinWith(box: PairGuest, token: string, flags = ''): Promise<void> {
@@ -135,7 +133,7 @@ test('the replaced box stays idle if it returns', OPTIONS, async () => {
     shop.boxes.find(({ isOn }) => !isOn),
     'the dead box',
   );
-  await Promise.all([untilLogged(old, '"problem":"replaced"'), old.powerOn()]);
+  await Promise.all([shop.untilLogged(old, '"problem":"replaced"'), old.powerOn()]);
   expect(await old.sh('cat /proc/drbd')).toContain('ro:Secondary/Unknown');
   await shop.untilSale();
   await old.cutPower();
@@ -157,7 +155,7 @@ test(
     await shop.lan('rm -r root; mv snapshot root');
     await shop.startRoot();
     await Promise.all([
-      untilLogged(standby, 'the arbiter cannot decide'),
+      shop.untilLogged(standby, 'the arbiter cannot decide'),
       shop.setCable(standby, true),
     ]);
     expect((await shop.pairAt(standby)).active).toBe(active.name);
@@ -331,7 +329,7 @@ test('over a direct cable, a box that loses the LAN hands the site over', OPTION
   expect(await shop.untilMirrored()).toEqual([first, second]);
   expect(await second.sh('wg show interfaces')).toBe('');
   expect(await second.sh('cat /sys/class/net/eth1/statistics/rx_bytes')).toMatch(/^\d{9,}$/);
-  await Promise.all([untilLogged(second, 'this box is active'), first.setCarrier(false)]);
+  await Promise.all([shop.untilLogged(second, 'this box is active'), first.setCarrier(false)]);
   await shop.untilSale();
   await first.setCarrier(true);
   expect(await shop.untilMirrored()).toEqual([second, first]);
