@@ -1,5 +1,5 @@
 # Two teams. Each has a service `web`, and the blog may use the catalog of the shop
-# (docs/how-to/namespaces.md). Try: tendril get services -A; tendril logs web -n blog
+# (docs/how-to/access.md). Try: tendril get services -A; tendril logs web -n blog
 apiVersion: tendril/v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# A namespace with a quota and a rate limit (docs/how-to/namespaces.md). `tendril quota shop` shows the use.
+# A namespace with a quota and a rate limit (docs/how-to/access.md). `tendril quota shop` shows the use.
 apiVersion: tendril/v1
 kind: Namespace
 metadata:

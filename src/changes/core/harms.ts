@@ -48,7 +48,7 @@ import {
 } from './next-services.ts';
 
 export interface Harm {
-  /** Such as `stop:shop` or `data:shop/data` (docs/how-to/preview.md). */
+  /** Such as `stop:shop` or `data:shop/data` (docs/how-to/updates.md). */
   readonly name: string;
   /** What would happen, as a sentence. For a stop, only its cause, if that is not obvious. */
   readonly text: string;

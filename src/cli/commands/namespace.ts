@@ -16,7 +16,7 @@ export function register(program: Command, shell: Shell): void {
   const group = program
     .command('namespace')
     .description(
-      'Creates, lists and selects namespaces. A namespace holds the resources of one team (docs/how-to/namespaces.md).\n\n' +
+      'Creates, lists and selects namespaces. A namespace holds the resources of one team (docs/how-to/access.md).\n\n' +
         'To delete an empty one: tendril delete namespace NAME.',
     );
   registerCreate(group, shell);

@@ -1,4 +1,4 @@
-/** The resource quota and the request rate limit of a namespace (docs/how-to/namespaces.md). */
+/** The resource quota and the request rate limit of a namespace (docs/how-to/access.md). */
 import * as z from 'zod/mini';
 import { KIND_NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';

@@ -89,7 +89,7 @@ class ShopFleet {
     this.#box(LOST_SITE).powerOn();
   }
 
-  /** Follows docs/how-to/key-rotation.md. The monitor permits no instance to stop. */
+  /** Follows docs/how-to/disaster-recovery.md. The monitor permits no instance to stop. */
   async rotate(): Promise<void> {
     const { chain, faults, timeline } = this.#journey;
     for (const name of [PROJECT, 'reports'])

@@ -1,4 +1,4 @@
-/** Follows docs/how-to/key-rotation.md with real processes, and attacks with the replaced keys. */
+/** Rotates keys as in docs/how-to/disaster-recovery.md, and attacks with the replaced keys. */
 
 import { execFileSync, execSync } from 'node:child_process';
 import { once } from 'node:events';
