@@ -87,7 +87,7 @@ function addSiteRoutes(api: Api, load: () => Promise<OwnPair>): void {
         body: pairOrderSchema,
         response: accepted,
       },
-      config: asRoot,
+      config: { ...asRoot, errors: [...errors, 'cannot_pair'] },
     },
     async (request) => {
       const carryOut = await (await load()).prepare(request.body);

@@ -1,6 +1,7 @@
 /** `tendril up --pair`: a new box checks itself, and joins the active box with its token. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { sleep } from '../../../../async/sleep.ts';
@@ -45,7 +46,7 @@ export async function joinPair(
   );
   const oldCopy = join(homeOf(directory), 'mirror');
   const facts = await readMachineFacts({ ...settings, device, directory });
-  refuseObstacles('this box', [
+  refuseObstacles(hostname(), [
     ...(directory === settings.directory ? [] : [`it needs --data-dir ${settings.directory}`]),
     ...(foreign.length > 0
       ? [`${directory} has the data of another node; delete it if you no longer need that`]

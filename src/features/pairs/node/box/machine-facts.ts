@@ -65,7 +65,7 @@ async function readDevice(path: string): Promise<BoxMachine['storage']> {
   return { type: 'device', path, bytes: Math.max(0, Math.floor(mebibytes)) * 2 ** 20, content };
 }
 
-export function refuseObstacles(subject: string, obstacles: readonly string[]): void {
+export function refuseObstacles(name: string, obstacles: readonly string[]): void {
   const details = obstacles.map((message) => ({ field: '', message }));
-  if (details.length > 0) throw new CodedError('conflict', `${subject} cannot be paired`, details);
+  if (details.length > 0) throw new CodedError('cannot_pair', name, details);
 }
