@@ -48,6 +48,7 @@ function start(words: string, options: CommandRunOptions = {}) {
     onStdout: (soFar) => (printed = soFar),
   });
   return {
+    run,
     printed: () => printed,
     shows: (text: string) =>
       until(
@@ -279,7 +280,7 @@ describe('watches and waits', () => {
       rig.backend.stageInstance(instanceView({ id, service: 'api' }));
     rig.backend.putService(serviceView({ name: 'api' }));
     await applied.shows('service/api is running');
-    expect((await applied.end()).code).toBe(0);
+    expect((await applied.run).code).toBe(0);
   });
 });
 
