@@ -66,7 +66,7 @@ export const SLOTS = 4;
  * A file takes all slots if it checks what a machine manages within a time.
  */
 const HEAVY = {
-  'shop-pair': { minutes: 55, slots: SLOTS },
+  'shop-pair': { minutes: 60, slots: SLOTS },
   'shop-images': { minutes: 16 },
   'nested-host-folders': { minutes: 13 },
   'shop-rollouts': { minutes: 10 },

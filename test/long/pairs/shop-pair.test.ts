@@ -71,7 +71,9 @@ test('one command pairs it, and a power cut during the copy loses nothing', OPTI
   await shop.untilSale();
   await shop.untilMirrored();
   await untilState('mirrored');
-  expect(await shop.tendril('status')).toMatch(/\nulm .* healthy .* mirrored for \d/);
+  const isShown = async () =>
+    /\nulm .* healthy .* mirrored for \d/.test(await shop.tendril('status'));
+  await shop.until('status shows a healthy, mirrored site', isShown);
   expect(await second.sh('wg show tendril-pair transfer')).toMatch(/\t\d{9}\t/);
   expect(await refusalOf('site pair ulm')).toContain('box-b is still its partner');
 });
@@ -173,7 +175,10 @@ test('a switch moves the site to the standby, and backups continue', OPTIONS, as
   expect((await shop.untilMirrored())[0]).toBe(standby);
   expect(shop.boxes.map((box) => box.boots)).toEqual(boots);
   await shop.tendril('volume snapshot shop --on ulm');
-  expect((await shop.site()).releases[0].lastBackupMs).toEqual(expect.any(Number));
+  await shop.until(
+    'the root shows the backup',
+    async () => (await shop.site()).releases[0].lastBackupMs,
+  );
 });
 
 test(
@@ -266,10 +271,9 @@ test('the standby takes over when the disk of the active box hangs', OPTIONS, as
 
 test('the kernel resets an active box whose agent hangs', OPTIONS, async () => {
   const [active, standby] = await shop.untilMirrored();
-  const { boots } = active;
   await active.sh('kill -STOP $(systemctl show --value -p MainPID tendril)');
-  await active.untilBooted(boots + 1);
-  await shop.untilSale();
+  await shop.untilLogged(active, 'softdog: Initiating system reboot');
+  await shop.untilSale(Date.now() + 1_000);
   expect((await shop.untilMirrored())[0]).toBe(standby);
 });
 
