@@ -170,6 +170,7 @@ test(
 test('a switch moves the site to the standby, and backups continue', OPTIONS, async () => {
   const [, standby] = await shop.untilMirrored();
   const boots = shop.boxes.map((box) => box.boots);
+  await shop.until('the root reaches ulm', () => shop.tendril('--site ulm get nodes'));
   await atDesk('tendril site switch ulm');
   await shop.untilSale();
   expect((await shop.untilMirrored())[0]).toBe(standby);

@@ -24,6 +24,7 @@ import { problemOf, run } from './run.ts';
 
 /** How long a stopping box waits for the other one to take note. */
 const FAREWELL_MS = 3_000;
+const FETCH_AGAIN_MS = 30_000;
 
 export interface AgentProcess {
   readonly clock: Clock;
@@ -131,9 +132,9 @@ class AgentLife {
     return this.#upgrade?.isReady === true && this.#agent.peer.report !== null;
   }
 
-  /** The standby follows the version of the node, and tries each version once by itself. */
+  /** The standby follows the version of the node, and gives each one trial by itself. */
   #fetchWantedVersion(): void {
-    const [agent, { directory, software: running }] = [this.#agent, this.#context];
+    const [agent, { clock, directory, logger, software: running }] = [this.#agent, this.#context];
     const { nodeSoftware, orderedVersion, upgradeFailure } = agent;
     const version = orderedVersion ?? nodeSoftware;
     const hasFailed = orderedVersion === null && upgradeFailure?.version === version;
@@ -145,8 +146,13 @@ class AgentLife {
         upgrade.isReady = true;
       },
       (error: unknown) => {
-        agent.failUpgrade(version, problemOf(error));
-        this.#upgrade = null;
+        const problem = problemOf(error);
+        // Unless a command is waiting for the outcome, a broken download is no failed trial.
+        if (orderedVersion === null) logger.warn({ problem }, 'cannot fetch the version; retrying');
+        else agent.failUpgrade(version, problem);
+        clock.startTimer(orderedVersion === null ? FETCH_AGAIN_MS : 0, () => {
+          this.#upgrade = null;
+        });
       },
     );
   }
