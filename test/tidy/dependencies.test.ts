@@ -71,7 +71,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/nftables': adapter(),
   'adapters/oci': adapter('koffi'),
   'adapters/oidc': adapter('jose'),
-  'adapters/os-meter': adapter(),
+  'adapters/os-meter': adapter('koffi'),
   'adapters/peer': adapter('ws'),
   'adapters/tmpfs': adapter(),
   'adapters/shared': adapter(),
@@ -127,6 +127,7 @@ const rules: Readonly<Record<string, Rule>> = {
     ],
     packages: [
       'zod/mini',
+      '@noble/ciphers/_poly1305.js',
       'acme-client',
       're2js',
       'age-encryption',

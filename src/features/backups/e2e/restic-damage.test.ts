@@ -66,3 +66,8 @@ test('a stale lock and a lost folder of snapshots do not end the backups', async
   expect(await repository.isIntact(signal, { readsData: false })).toBe(true);
   expect([await backUp(repository)]).toEqual(await repository.listSnapshots());
 });
+
+test('the only key is one that restic opens without stretching the password', () => {
+  expect(JSON.parse(sh('cat repository/keys/*'))).toMatchObject({ N: 1024, p: 1 });
+  expect(sh('RESTIC_PASSWORD=password restic --no-cache -r repository key list')).toContain('*');
+});

@@ -18,6 +18,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import { REPOSITORY_FILE, type SnapshotCopy } from '../core/snapshot.ts';
+import { createKeyFile } from './restic-key.ts';
 
 /** restic has saved a snapshot, but could not read every file. */
 const INCOMPLETE_EXIT_CODE = 3;
@@ -33,6 +34,10 @@ const RETRY_NOTICE = 'returned error, retrying after';
 
 /** Trades some speed for memory, which a small box has less of. */
 const TUNING = { GOGC: '40', GOMAXPROCS: '2', GOMEMLIMIT: '150MiB', RESTIC_PACK_SIZE: '8' };
+
+const CREATE = `restic --no-cache init --repository-version 2 >/dev/null
+restic --no-cache --no-lock --quiet cat masterkey
+rm /repository/keys/*`;
 
 /** One character, for sed (RFC 3629, section 4). */
 const UTF8 = [
@@ -102,7 +107,9 @@ export class ResticRepository {
   }
 
   async create(signal: AbortSignal): Promise<void> {
-    await this.#run('exec restic --no-cache init --repository-version 2', [], { signal });
+    const masterKey = await this.#run(CREATE, [], { signal });
+    const { name, text } = createKeyFile(masterKey, this.password);
+    await writeFile(join(this.directory, 'keys', name), text, { mode: 0o400 });
   }
 
   /** Resolves with the id of the new snapshot. */

@@ -31,7 +31,7 @@ import type { LocalApplication } from './application.ts';
 import type { JobProgress } from './job.ts';
 import type { ResticRepository } from './restic.ts';
 
-/** After a live pass that took this long, so much has changed that another one pays off. */
+/** In this time, so much has changed that another live pass pays off. */
 const SLOW_PASS_MS = 30_000;
 /** The kernel stamps files with a clock that lags by up to one tick. */
 const TICK_MS = 20;
@@ -53,6 +53,8 @@ export interface SnapshotOrder {
   readonly freezeMs?: number;
   /** Resolves with the previous backup instead, if that has the same files. */
   readonly skipsUnchanged?: boolean;
+  /** When the latest snapshot of these folders was taken, if the application is waiting. */
+  readonly refreshesMs?: number | undefined;
   /** Discards the snapshot. It must abort when tendril stops, too. */
   readonly signal?: AbortSignal;
 }
@@ -134,7 +136,7 @@ export async function withSnapshotWriter<T>(
 ): Promise<T> {
   const { components, snapshots } = application;
   const { agent, clock } = components;
-  const { signal = components.signal } = order;
+  const { refreshesMs, signal = components.signal } = order;
   order.progress.step('reading the volumes');
   const mounts = await listMounts(agent, order.folders);
   const omittedMounts = await findOmittedMounts(application, order.folders);
@@ -150,7 +152,8 @@ export async function withSnapshotWriter<T>(
   const before = await repository.listFiles().catch(() => null);
   try {
     const startMs = clock.elapsedMs();
-    await writer.runPass(true);
+    const isFresh = refreshesMs && application.referenceMs - refreshesMs < SLOW_PASS_MS;
+    await (isFresh ? writer.flush() : writer.runPass(true));
     if (clock.elapsedMs() - startMs > SLOW_PASS_MS) await writer.runPass(true);
     return await finish(writer);
   } catch (error) {
@@ -214,6 +217,14 @@ class SnapshotWriter {
     this.#latest = application.snapshots.all[0]?.id;
   }
 
+  /** Once a page is clean, the next write to it updates the file's times. */
+  async flush(): Promise<void> {
+    const { clock } = this.#application.components;
+    await sleep(clock, TICK_MS);
+    this.#passStartMs = clock.nowMs() - TICK_MS;
+    for (const { source } of this.#init.mounts) await syncFileSystem(source);
+  }
+
   async runPass(isLive: boolean, limit?: AbortSignal): Promise<void> {
     const { components, node: host } = this.#application;
     const { clock } = components;
@@ -221,12 +232,7 @@ class SnapshotWriter {
     this.#releases = components.agent.core.migrated.releasesOf(this.#application.name);
     const signal = limit ? AbortSignal.any([limit, this.#init.signal]) : this.#init.signal;
     if (this.#passStartMs !== undefined) await this.#runOnData(MARK_RACY, signal);
-    if (isLive) {
-      await sleep(clock, TICK_MS);
-      this.#passStartMs = clock.nowMs() - TICK_MS;
-      // Once a page is clean, the next write to it updates the file's times.
-      for (const { source } of mounts) await syncFileSystem(source);
-    }
+    if (isLive) await this.flush();
     const pass = { host, isLive, mounts, parent: this.#latest };
     this.#latest = await whileSpaceLasts({ clock, signal }, this.#repository.directory, (guarded) =>
       this.#repository.backUp(pass, guarded),

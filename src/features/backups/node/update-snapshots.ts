@@ -102,9 +102,11 @@ export class UpdateSnapshots {
         const starting = this.#application.members.map(digestProgram);
         const point = { programs: update.programs, snapshot: update.snapshot };
         try {
-          await this.#waitIfStale(update.snapshot);
+          const { createdAtMs = 0 } = snapshots.all.find(({ id }) => id === update.snapshot) ?? {};
+          await this.#waitIfStale(createdAtMs);
           // Other work may take long, or may itself be waiting for this start to end.
-          if (!this.#application.isBusy) point.snapshot = (await this.#take()) ?? point.snapshot;
+          if (!this.#application.isBusy)
+            point.snapshot = (await this.#take(createdAtMs)) ?? point.snapshot;
           if (point.snapshot !== update.snapshot) await snapshots.unlist([update.snapshot]);
         } finally {
           await snapshots.change((index) => {
@@ -120,15 +122,14 @@ export class UpdateSnapshots {
   }
 
   /** A version may be staged days before its window, in which the nightly backup runs too. */
-  async #waitIfStale(snapshot: string): Promise<void> {
-    const { components, referenceMs, snapshots } = this.#application;
-    const { createdAtMs = 0 } = snapshots.all.find(({ id }) => id === snapshot) ?? {};
+  async #waitIfStale(createdAtMs: number): Promise<void> {
+    const { components, referenceMs } = this.#application;
     if (referenceMs - createdAtMs < STALE_MS) return;
     for (let ms = 0; ms < BUSY_WAIT_MS && this.#application.isBusy; ms += BUSY_CHECK_MS)
       await sleep(components.clock, BUSY_CHECK_MS);
   }
 
-  #take(): Promise<string | undefined> {
+  #take(refreshesMs?: number): Promise<string | undefined> {
     const application = this.#application;
     const { components, members, policy } = application;
     const take = (bounds?: Pick<SnapshotOrder, 'freezeMs' | 'signal'>) =>
@@ -137,7 +138,7 @@ export class UpdateSnapshots {
         const folders = await application.findData();
         if (folders === null) return undefined;
         const order = { folders, progress: UNWATCHED, trigger: 'before-update' } as const;
-        return (await takeSnapshot(application, { ...order, ...bounds })).id;
+        return (await takeSnapshot(application, { ...order, ...bounds, refreshesMs })).id;
       });
     if (policy.beforeUpdate) return take();
     // backups/default-never-fails-release
