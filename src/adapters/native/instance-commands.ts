@@ -15,7 +15,7 @@ import {
   removeInnerGroup,
 } from '../shared/linux/cgroup.ts';
 import { signalProcess } from '../shared/linux/proc.ts';
-import { killProcessTree, type ProcessTree } from '../shared/linux/process-tree.ts';
+import { endProcessTree, killProcessTree, type ProcessTree } from '../shared/linux/process-tree.ts';
 import { followCommand } from '../shared/supervisor/follow-command.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
 import { execute, type ProcessScope, runOf, startFailure } from '../shared/supervisor/run.ts';
@@ -89,6 +89,8 @@ export class InstanceCommands {
     if (child.pid === undefined) throw await startFailure(child);
     const tree = { ...runOf(child, run), cgroup };
     this.#running.add(tree);
+    // As in a container, the remaining processes are terminated when the first one exits.
+    child.once('exit', () => void endProcessTree(this.#clock, tree));
     const running = followCommand(this.#clock, child, tree, request);
     void running.exit.then(() => this.#running.delete(tree));
     return running;

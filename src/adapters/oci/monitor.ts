@@ -26,10 +26,7 @@ import { STANDARD_PATH, SYSCALLS } from './machine-support.ts';
 const MONITOR = String.raw`
 my ($name, $prctl, $recvmsg, $exit_file, $stop_signal, $grace, $input, $bundle, @runtime) = @ARGV;
 $0 = "tendril-monitor $name";
-opendir my $inherited, '/proc/self/fd';
-my @descriptors = grep { $_ > 3 } readdir $inherited;
-closedir $inherited;
-for (@descriptors) { open my $file, '<&=', $_ }
+${closeFilesFrom(4)}
 open my $tendril, '+<&=', 3;
 my ($pid, $is_running, $status, $interrupted, $console, $bytes);
 sub fail { syswrite $tendril, "failed: @_"; kill 'KILL', $pid if $pid; exit 125 }
@@ -195,6 +192,14 @@ function spawnMonitor({
   } finally {
     closeSync(output);
   }
+}
+
+/** Perl that closes the inherited descriptors. LevelDB's are not closed on exec. */
+export function closeFilesFrom(first: number): string {
+  return `opendir my $inherited, '/proc/self/fd';
+my @descriptors = grep { $_ >= ${first} } readdir $inherited;
+closedir $inherited;
+for (@descriptors) { open my $file, '<&=', $_ }`;
 }
 
 /** The OCI runtime would act on other variables of tendril, such as `NOTIFY_SOCKET`. */

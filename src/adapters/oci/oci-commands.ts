@@ -18,7 +18,7 @@ import { execute, runOf, startFailure } from '../shared/supervisor/run.ts';
 import { formatConfig } from './bundle-config.ts';
 import { type ContainerFolders, runTool } from './container-folders.ts';
 import { findInstalled } from './machine-support.ts';
-import { hostEnvironment } from './monitor.ts';
+import { closeFilesFrom, hostEnvironment } from './monitor.ts';
 
 const configSchema = z.object({
   linux: z.object({ cgroupsPath: z.string() }),
@@ -26,13 +26,38 @@ const configSchema = z.object({
 });
 
 /**
- * Puts pipes between a command and tendril, and keeps the exit code. Unlike runc, crun would pass
- * on Node's sockets, which a command cannot open as /dev/stdout.
+ * Runs the OCI runtime, with pipes between it and tendril unless it has a terminal. crun would pass
+ * on Node's sockets, which a command cannot open as /dev/stdout, and the node's /dev/null, whose
+ * mode the container could change. `crun exec` also ignores the OOM score, so it is inherited. A
+ * shell would need a dozen processes for this, in every health check.
  */
-const THROUGH_PIPES = [
-  'exec 4>&1; exit $({ { { "$@" 3>&- 4>&- 5>&-; echo $? >&5; }',
-  '2>&1 >&3 | cat >&2; } 3>&1 | cat >&4; } 5>&1)',
-].join(' ');
+const WRAPPER = `
+my ($oom_score, $input, @runtime) = @ARGV;
+${closeFilesFrom(3)}
+{ open my $file, '>', '/proc/self/oom_score_adj'; syswrite $file, $oom_score }
+sub run_runtime { exec @runtime; warn "$runtime[0]: $!\\n"; exit 127 }
+run_runtime if $input eq 'terminal';
+my @copies = map { pipe my $from, my $writer or die; [$from, $writer, $_] } \\*STDOUT, \\*STDERR;
+my $pid = fork // die "fork: $!\\n";
+if (!$pid) {
+  if ($input eq 'closed') { pipe my $empty, my $writer or die; open STDIN, '<&', $empty }
+  open $$_[2], '>&', $$_[1] or die for @copies;
+  run_runtime;
+}
+close $$_[1] for @copies;
+$| = 1;
+while (@copies) {
+  my $ready = '';
+  vec($ready, fileno $$_[0], 1) = 1 for @copies;
+  select($ready, undef, undef, undef) > 0 or next;
+  @copies = grep {
+    my $bytes;
+    !vec $ready, fileno $$_[0], 1 or sysread $$_[0], $bytes, 65536 and print { $$_[2] } $bytes
+  } @copies;
+}
+waitpid $pid, 0;
+exit($? & 127 ? 128 + ($? & 127) : $? >> 8);
+`;
 
 /** The file system type of pseudoterminals (statfs(2)). */
 const DEVPTS = 0x1cd1;
@@ -65,16 +90,10 @@ export class OciCommands {
     const file = join(folders.bundle, randomUUID());
     writeFileSync(file, formatConfig(processOf(config.process, request)));
     const isCrun = basename(runtime[0]) === 'crun';
-    const wrapper = isCrun ? wrapCrun(config.process.oomScoreAdj, request) : [];
+    const input = terminal ? 'terminal' : streams ? 'open' : 'closed';
     const command = [
-      ...wrapper,
-      ...runtime,
-      'exec',
-      '--process',
-      file,
-      '--pid-file',
-      `${file}.pid`,
-      id,
+      ...['perl', '-e', WRAPPER, '--', String(config.process.oomScoreAdj), input],
+      ...[...runtime, 'exec', '--process', file, '--pid-file', `${file}.pid`, id],
     ];
     const outer = new AbortController();
     const findPid = () => {
@@ -95,8 +114,10 @@ export class OciCommands {
     if (signal.aborted) outer.abort();
     signal.addEventListener('abort', abort);
     const onNode = { command, signal: outer.signal, streams };
+    const startOuter = (one: CommandRequest) =>
+      this.#spawn({ ...one, command: [...withoutFiles(), ...one.command] });
     const starting = terminal
-      ? startInTerminal((inner) => this.#spawn(inner), onNode, streams, terminal)
+      ? startInTerminal(startOuter, onNode, streams, terminal)
       : this.#spawn(onNode);
     void starting.then(({ exit }) => exit).then(cleanUp, cleanUp);
     const running = await starting;
@@ -117,7 +138,7 @@ export class OciCommands {
   }
 
   async #spawn(request: CommandRequest): Promise<RunningCommand> {
-    const [program = '', ...words] = [...withoutFiles(), ...request.command];
+    const [program = '', ...words] = request.command;
     const child = execute(
       { words: [program, ...words], environment: hostEnvironment() },
       ['pipe', 'pipe'],
@@ -127,14 +148,6 @@ export class OciCommands {
     const tree = { ...runOf(child, { cgroups: [], uid: null }), cgroup: null };
     return followCommand(this.#clock, child, tree, request);
   }
-}
-
-/** `crun exec` ignores the OOM score, so the command has to inherit it. */
-function wrapCrun(oomScore: number, { streams }: CommandRequest): string[] {
-  // Without input, crun would pass on the node's /dev/null, whose mode the container could change.
-  const piped = streams ? THROUGH_PIPES : `: | { ${THROUGH_PIPES}; }`;
-  const run = streams?.terminal ? 'exec "$@"' : piped;
-  return ['sh', '-c', `echo ${oomScore} >/proc/self/oom_score_adj; ${run}`, 'sh'];
 }
 
 function processOf(

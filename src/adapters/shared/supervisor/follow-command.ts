@@ -37,8 +37,6 @@ export function followCommand(
       // the kill may keep it open.
       ended({ exitCode: null, reason: 'stopped' });
     };
-    // As in a container, the remaining processes are terminated when the first one exits.
-    child.once('exit', () => void endProcessTree(clock, tree));
     child.once('close', (code, killedBy) => ended(exitOf(code, killedBy, tree.cgroups)));
     if (signal.aborted) void abort();
     else signal.addEventListener('abort', abort);
