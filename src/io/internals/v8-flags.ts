@@ -2,10 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/**
- * Re-enables V8's optimising compilers, which cost 5 MB. Used by orchestrators, and by workers that
- * handle connections or tasks.
- */
+/** Re-enables V8's optimising compilers, which cost 5 MB on a worker and 15 MB at a site. */
 export function allowOptimiser(): void {
   setFlagsFromString('--opt --maglev --sparkplug --no-optimize-for-size');
 }

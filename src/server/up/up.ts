@@ -18,9 +18,10 @@ import {
   enrolWhileRefused,
 } from '../../services/enrolment/node/next-identity.ts';
 import { settleContainerBackend } from './container-backend.ts';
+import { allowSpeed, createFootprintProbe, startsFast } from './footprint.ts';
 import { restoreOwnDocuments, updateOwnSpares } from './own-documents.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
-import { type NodeParts, runNode } from './run-node.ts';
+import { type NodeComponents, type NodeParts, runNode } from './run-node.ts';
 import { type ProcessControl, ProcessServices } from './up-feature.ts';
 import { tokenProblem, type UpOptions, updateProfile } from './update-profile.ts';
 
@@ -57,14 +58,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const clock = systemClock;
     const restored = [...directory.restored, ...(await restoreOwnDocuments(store))];
     const stored = await readProfile(store);
-    const updated =
-      stored === null && options.enrol !== undefined
-        ? await (await import('../../services/enrolment/node/enrol.ts')).enrol(
-            { ...context, store, clock },
-            options.enrol,
-            options,
-          )
-        : await updateProfile({ store, clock }, options, stored);
+    const updated = await enrolOrUpdate({ ...context, store, clock }, options, stored);
+    if (startsFast(updated)) allowSpeed();
     const logger = context.loggerOf(updated.name);
     const own = { ...options, directory: directory.path };
     const profile = await settleContainerBackend({ store, clock, logger }, own, updated);
@@ -76,8 +71,9 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     }
     const problem = tokenProblem(options, profile);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
+    const loop = new MachineLoop({ clock, logger });
     const { stop, ...parts } = await runNode(
-      { store, clock, logger, loop: new MachineLoop({ clock, logger }) },
+      { store, clock, logger, loop },
       {
         profile,
         givenUrls: profile.orchestrates
@@ -109,17 +105,29 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
         await stop();
         throw error;
       });
+    const footprint = loop.add(createFootprintProbe(profile));
     return {
       ...parts,
       profile,
       directory: directory.path,
       firstStart: stored === null,
-      close: () => closeAll([stop, () => directory.release()]),
+      close: () => closeAll([async () => footprint.remove(), stop, () => directory.release()]),
     };
   } catch (error) {
     await directory.release();
     throw error;
   }
+}
+
+async function enrolOrUpdate(
+  components: UpContext & Pick<NodeComponents, 'clock' | 'store'>,
+  options: UpOptions,
+  stored: Profile | null,
+): Promise<Profile> {
+  if (stored !== null || options.enrol === undefined)
+    return updateProfile(components, options, stored);
+  const { enrol } = await import('../../services/enrolment/node/enrol.ts');
+  return enrol(components, options.enrol, options);
 }
 
 function originOf(url: string | undefined): string | undefined {

@@ -7,7 +7,6 @@ import { isName, trimHyphens } from '../../core/base/ids.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { PlacementPolicyName, Position } from '../../core/model/spec/service.ts';
 import type { LeadershipMode, ReplicaRole } from '../../core/model/views/replicas.ts';
-import { allowLargeHeap, allowOptimiser } from '../../io/internals/v8-flags.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import { type DnsSettings, settleDns } from '../../services/self-organising/node/dns-settings.ts';
@@ -93,10 +92,6 @@ export async function updateProfile(
   checkOptions(options, stored);
   const orchestrates =
     stored?.orchestrates ?? (options.join === undefined || options.role !== undefined);
-  if (orchestrates) {
-    allowOptimiser();
-    allowLargeHeap();
-  }
   checkLog(options, orchestrates);
   if (!orchestrates && (options.dns || options.userPositions || options.policyModule))
     throw new CodedError(
