@@ -7,6 +7,7 @@
  * lists, because the library needs minutes to turn a few hundred nested ones into a string.
  */
 import {
+  Composer,
   type Document,
   isAlias,
   isCollection,
@@ -18,11 +19,10 @@ import {
   LineCounter,
   type Node,
   Parser,
-  parseAllDocuments,
   visit,
 } from 'yaml';
 import { limits } from '../core/base/limits/limits.ts';
-import { isNestedTooDeeply } from '../core/base/limits/yaml-depth.ts';
+import { parseWithinDepth } from '../core/base/limits/yaml-depth.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import type { ErrorDetail } from '../core/model/errors.ts';
 
@@ -56,10 +56,12 @@ export function parseYamlDocuments(
   // `---` at the start of a line always separates documents (YAML 1.2, section 9.1.2).
   const separators = text.match(/^---(?=\s|$)/gm)?.length ?? 0;
   if (separators > limits.manifestDocuments)
-    return whole(`has ${separators} documents; the maximum is ${limits.manifestDocuments}`);
-  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) return whole('is nested too deeply');
-
+    return whole(`has too many documents; the maximum is ${limits.manifestDocuments}`);
   const lineCounter = new LineCounter();
+  lineCounter.addNewLine(0);
+  const tokens = parseWithinDepth(new Parser(lineCounter.addNewLine), new Lexer().lex(text));
+  if (!tokens) return whole('is nested too deeply');
+
   const placeAt = (offset: number): TextPosition => {
     const { line, col } = lineCounter.linePos(offset);
     return { line, column: col };
@@ -71,13 +73,7 @@ export function parseYamlDocuments(
     message,
   });
   try {
-    const parsed = parseAllDocuments(text, {
-      lineCounter,
-      prettyErrors: false,
-      uniqueKeys: false,
-      merge: true,
-    });
-    const documents = 'empty' in parsed ? [] : parsed;
+    const documents = [...new Composer({ uniqueKeys: false, merge: true }).compose(tokens)];
     const [error] = documents.flatMap((document) => document.errors);
     // Report only the first error, because it usually causes the others.
     if (error) return refused([problem(error.pos[0], error.message)]);

@@ -496,7 +496,7 @@ describe('malicious manifests', () => {
 
   it('refuses too many documents before it parses them', async () => {
     expect(await findings(read('---\na: 1\n'.repeat(501)))).toEqual([
-      'web.yaml: has 501 documents; the maximum is 500',
+      'web.yaml: has too many documents; the maximum is 500',
     ]);
   });
 

@@ -92,8 +92,11 @@ export function createRewriter(change: (def: Definition) => object) {
 function rewriteParts(def: Definition, rewrite: (part: Schema) => Schema): object {
   switch (def.type) {
     case 'object': {
-      const fields = Object.entries(def.shape as Fields).map(([name, one]) => [name, rewrite(one)]);
-      return { shape: Object.fromEntries(fields), catchall: def.catchall && rewrite(def.catchall) };
+      // zod calls these getters on first use, and most programs never use most schemas.
+      const shape = {};
+      for (const [name, one] of Object.entries(def.shape as Fields))
+        Object.defineProperty(shape, name, { enumerable: true, get: () => rewrite(one) });
+      return { shape, catchall: def.catchall && rewrite(def.catchall) };
     }
     case 'array':
       return { element: rewrite(def.element) };

@@ -5,15 +5,21 @@
 import { limits } from './limits.ts';
 
 /** The part of the library's `Parser` that is needed here. It keeps its own stack. */
-interface TokenParser {
+interface TokenParser<Token> {
   readonly stack: readonly unknown[];
-  next(token: string): Iterable<unknown>;
+  next(lexeme: string): Iterable<Token>;
+  end(): Iterable<Token>;
 }
 
-export function isNestedTooDeeply(parser: TokenParser, tokens: Iterable<string>): boolean {
-  for (const token of tokens) {
-    Array.from(parser.next(token));
-    if (parser.stack.length > limits.yamlDepth) return true;
+/** Returns the tokens for the library's `Composer`, or null if they are nested too deeply. */
+export function parseWithinDepth<Token>(
+  parser: TokenParser<Token>,
+  lexemes: Iterable<string>,
+): Token[] | null {
+  const tokens: Token[] = [];
+  for (const lexeme of lexemes) {
+    tokens.push(...parser.next(lexeme));
+    if (parser.stack.length > limits.yamlDepth) return null;
   }
-  return false;
+  return [...tokens, ...parser.end()];
 }

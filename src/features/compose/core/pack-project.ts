@@ -25,7 +25,8 @@ const STAND_IN = '1';
  * Like `convertCompose`. A per-site project is only surveyed, because its variables may exist only
  * at the sites, and the orchestrator reports its errors.
  */
-export function packProject(input: ComposeInput): Result<PackedProject, readonly ComposeFinding[]> {
+export function packProject(given: ComposeInput): Result<PackedProject, readonly ComposeFinding[]> {
+  const input = { parsedFiles: new Map(), ...given };
   const entries = new Map<string, TreeEntry>();
   const recorded = { ...input, tree: input.tree && recordTree(input.tree, entries) };
   const used = new Set<string>();

@@ -4,6 +4,7 @@
  */
 import {
   type Alias,
+  Composer,
   type Document,
   isAlias,
   isMap,
@@ -14,13 +15,12 @@ import {
   LineCounter,
   type Node,
   Parser,
-  parseAllDocuments,
   type Scalar,
   visit,
   type YAMLMap,
 } from 'yaml';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { isNestedTooDeeply } from '../../../core/base/limits/yaml-depth.ts';
+import { parseWithinDepth } from '../../../core/base/limits/yaml-depth.ts';
 import {
   ComposeField,
   type FieldMarks,
@@ -77,12 +77,15 @@ function parseSyntax(text: string, file: ComposeField): YamlSyntax {
   if (text.length > limits.manifestBytes)
     file.stop(`has more than ${limits.manifestBytes} characters`);
   const tokens = file.origin.document.findings.countTokens(file, weighTokens(text));
-  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) file.stop('is nested too deeply');
   const lineCounter = new LineCounter();
+  lineCounter.addNewLine(0);
+  const syntax =
+    parseWithinDepth(new Parser(lineCounter.addNewLine), new Lexer().lex(text)) ??
+    file.stop('is nested too deeply');
   // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
   // because it takes quadratic time.
-  const options = { lineCounter, prettyErrors: false, schema: 'failsafe', uniqueKeys: false };
-  const documents = [...parseAllDocuments(text, options)].map(
+  const composer = new Composer({ schema: 'failsafe', uniqueKeys: false });
+  const documents = [...composer.compose(syntax)].map(
     (parsed) => [parsed, findAliasTargets(parsed)] as const,
   );
   return { tokens, lines: lineCounter, documents };
