@@ -377,7 +377,7 @@ export class ChildSessions {
       this.#takeFeatureSettings(child, link, isGreeting),
     );
     const context = { session, settings, isResponse: isGreeting, link, cluster };
-    const messages = desiredSince(state, member, known, context);
+    const messages = state.cache.during(() => desiredSince(state, member, known, context));
     if (member.record.kind === 'cluster') for (const one of messages) addTraces(state, one);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;

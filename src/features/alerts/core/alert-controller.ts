@@ -79,7 +79,8 @@ export class AlertController implements FeatureController {
     this.#webhooks.repeatWhenDue();
     const isObserving =
       observingSinceMs !== 0 && (leadership.leads || init.leading === 'on-demand');
-    this.#hasProblemSteps = isObserving && this.#problems.check().length > 0;
+    this.#hasProblemSteps =
+      isObserving && this.#context.state.cache.during(() => this.#problems.check()).length > 0;
     this.#changes = decideAlerts(this.#alertContext);
     // With leadership on demand, the leader may not have the readings that caused these changes.
     if (this.#changes.length > 0) this.#context.emit({ type: 'reportToLeader' });

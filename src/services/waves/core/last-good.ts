@@ -56,6 +56,15 @@ export function findSiteGenerations(
 
 /** The site's last good release, unless that has since been rolled back here. */
 export function findLastGood(state: OrchestratorState, instance: InstanceRecord) {
+  const { application } = serviceOf(state, instance);
+  const find = () => readLastGood(state, instance);
+  const isShared = application !== undefined && instance.leaving === null && instance.child;
+  return isShared
+    ? state.cache.get(readLastGood, `${application} ${instance.child}`, find)
+    : find();
+}
+
+function readLastGood(state: OrchestratorState, instance: InstanceRecord) {
   const release = Math.max(...membersAtSite(state, instance).map((one) => one.goodRelease ?? 0));
   const generations = release > 0 && findSiteGenerations(state, instance, release);
   if (!generations) return undefined;
