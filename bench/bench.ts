@@ -77,6 +77,33 @@ export function figure(
   };
 }
 
+export interface RatioDescription {
+  readonly name: string;
+  readonly peer: string;
+  /** The unit of the samples. */
+  readonly unit: string;
+  readonly atMost?: number | undefined;
+}
+
+/** The ratio of two medians. Its spread is that of the pairs of samples, which ran in turns. */
+export function ratioFigure(
+  { atMost, name, peer, unit }: RatioDescription,
+  own: readonly number[],
+  other: readonly number[],
+): Figure {
+  const [ownText, otherText] = [own, other].map((one) => `${round(median(one))} ${unit}`);
+  return figure(
+    {
+      name,
+      unit: `× ${peer}`,
+      goal: atMost === undefined ? undefined : { atMost },
+      comparison: `${ownText} against ${otherText}`,
+    },
+    own.map((sample, run) => sample / (other[run] ?? Number.NaN)),
+    () => median(own) / median(other),
+  );
+}
+
 /** The mean of the samples, with its confidence interval of 95 % (normal approximation). */
 export function meanFigure(description: FigureDescription, samples: readonly number[]): Figure {
   const mean = samples.reduce((sum, each) => sum + each, 0) / samples.length;

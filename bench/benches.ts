@@ -30,6 +30,13 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./site-sessions.ts')).siteSessions,
   },
   {
+    name: 'everyday',
+    needs: [...NETWORK, 'busybox', 'runc', 'chromium-headless-shell'],
+    summary:
+      'commands, API routes and dashboard pages, with 2 or 1,000 sites and 3 or 200 services',
+    load: async () => (await import('./everyday/everyday.ts')).everyday,
+  },
+  {
     name: 'handover',
     needs: [...NETWORK, 'chromium-headless-shell', '/usr/bin/python3'],
     summary: 'time until the client library and Chromium follow a move; preemption',
@@ -37,7 +44,7 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'peers',
-    needs: [...DOCKER, 'runc'],
+    needs: [...DOCKER, 'crun', 'runc'],
     summary: 'the same work on Tendril, Swarm, Nomad and Kubernetes: starts, failures, memory',
     load: async () => (await import('./peers/peers.ts')).peers,
   },
@@ -66,10 +73,10 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./uplink.ts')).uplink,
   },
   {
-    name: 'compose',
-    needs: [...DOCKER, 'compose'],
-    summary: 'time to start a project of seven services; Docker Compose for comparison',
-    load: async () => (await import('./compose.ts')).compose,
+    name: 'box',
+    needs: [...DOCKER, 'compose', 'crun', 'pg_ctlcluster'],
+    summary: "a shop's box beside Docker: starts, releases, health checks and memory",
+    load: async () => (await import('./box/box.ts')).box,
   },
   {
     name: 'projects',

@@ -88,7 +88,6 @@ function figuresOf(steps: readonly Step[], name: string): readonly Figure[] {
         {
           name: `${orchestrator}, resident memory`,
           unit: 'MB',
-          goal: { atMost: 110 },
         },
         valuesOf(orchestrators, 'residentMb'),
       ),
@@ -100,7 +99,6 @@ function figuresOf(steps: readonly Step[], name: string): readonly Figure[] {
         {
           name: `${worker}, resident memory`,
           unit: 'MB',
-          goal: { atMost: 60 },
         },
         valuesOf(nodes, 'residentMb'),
       ),

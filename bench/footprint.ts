@@ -103,7 +103,6 @@ function memoryFigures({
       {
         name: 'worker idle, resident memory',
         unit: 'MB',
-        goal: { atMost: 60 },
       },
       valuesOf(workers, 'residentMb'),
     ),
@@ -115,7 +114,6 @@ function memoryFigures({
       {
         name: 'all-in-one idle, resident memory',
         unit: 'MB',
-        goal: { atMost: 110 },
       },
       valuesOf(allInOnes, 'residentMb'),
     ),

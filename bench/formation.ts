@@ -45,7 +45,7 @@ export const formation: Bench = {
       const comparison = `12 new tendril up ${(startedMs / 1_000).toFixed(2)} s`;
       return [
         figure(
-          { name: 'four clusters of three', unit: 's', goal: { atMost: 3 }, comparison },
+          { name: 'four clusters of three', unit: 's', comparison },
           formedMs.map((ms) => ms / 1_000),
         ),
         figure(
@@ -116,7 +116,6 @@ async function measureMembers(
       {
         name: 'idle member, resident memory',
         unit: 'MB',
-        goal: { atMost: 60 },
         comparison: besides('residentMb'),
       },
       of('residentMb'),

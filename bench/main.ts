@@ -13,8 +13,8 @@ const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
   --record         save the results in bench/results/, and update the docs
-  --quick          a short trial of handover, site-sessions, cities, two-cities,
-                   trees, uplink, projects, rollouts or on-demand
+  --quick          a short trial of box, everyday, handover, site-sessions, cities,
+                   two-cities, trees, uplink, projects, rollouts or on-demand
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)

@@ -10,6 +10,7 @@ const DEBIAN_PACKAGES = {
   busybox: 'busybox-static',
   caddy: 'caddy',
   'chromium-headless-shell': 'chromium-headless-shell',
+  crun: 'crun',
   curl: 'curl',
   debootstrap: 'debootstrap',
   docker: 'docker.io',

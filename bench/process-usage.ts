@@ -1,6 +1,7 @@
 /** Reads from /proc how much memory, processor time and disk writes a process has used. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { withDescendants } from './sleepers.ts';
 
 /** USER_HZ: Linux reports CPU time in hundredths of a second (time(7)). */
 const TICK_MS = 10;
@@ -103,17 +104,20 @@ export async function measureCpuMs(
 
 /** The CPU time of a process and of all its descendants, whether they have exited or not. */
 export function readTreeCpuMs(root: number): number {
-  const all = readdirSync('/proc').flatMap((name) => {
+  return sumCpuMs(withDescendants([root]));
+}
+
+/** The CPU time of the processes, and of the children that they have reaped. */
+export function sumCpuMs(pids: readonly number[]): number {
+  let ticks = 0;
+  for (const pid of pids)
     try {
-      return /^\d+$/.test(name) ? readTicks(Number(name)) : [];
+      const { ownTicks, reapedTicks } = readTicks(pid);
+      ticks += ownTicks + reapedTicks;
     } catch {
-      return []; // the process has just exited
+      // The process has just exited.
     }
-  });
-  const children = Map.groupBy(all, ({ parent }) => parent);
-  const sum = ({ ownTicks, pid, reapedTicks }: ReturnType<typeof readTicks>): number =>
-    (children.get(pid) ?? []).reduce((ticks, one) => ticks + sum(one), ownTicks + reapedTicks);
-  return sum(readTicks(root)) * TICK_MS;
+  return ticks * TICK_MS;
 }
 
 function readTicks(pid: number) {
@@ -122,7 +126,7 @@ function readTicks(pid: number) {
   // (proc(5)).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const sumAt = (at: number) => Number(fields[at]) + Number(fields[at + 1]);
-  return { pid, parent: Number(fields[1]), ownTicks: sumAt(11), reapedTicks: sumAt(13) };
+  return { ownTicks: sumAt(11), reapedTicks: sumAt(13) };
 }
 
 function parseNumber(text: string, pattern: RegExp): number {

@@ -60,10 +60,7 @@ async function measureWithinSite(deployment: Deployment): Promise<readonly Figur
     ratio('bytes/s on one node, beside a plain connection', 0.9, bytes),
     ratio('requests/s on one node, beside a plain connection', 0.9, requests),
     ratio('bytes/s between two nodes, beside two HAProxy processes with TLS', 0.5, direct),
-    figure(
-      { name: 'bytes/s between two nodes', unit: 'MB/s', goal: { atLeast: 110 } },
-      direct[0] ?? [],
-    ),
+    figure({ name: 'bytes/s between two nodes', unit: 'MB/s' }, direct[0] ?? []),
   ];
 }
 

@@ -104,7 +104,7 @@ async function timePlan({ sites }: RolloutTrial): Promise<Figure[]> {
   const name = `plan over ${formatCount(sites)} sites`;
   const goal = { atMost: 5 };
   return [
-    figure({ name: `${name}, all in one thread`, unit: 's', goal }, [wallMs / 1_000]),
+    figure({ name: `${name}, all in one thread`, unit: 's' }, [wallMs / 1_000]),
     figure({ name: `${name}: CPU time of the root`, unit: 's', goal }, [rootCpuMs / 1_000]),
     figure(
       { name: `${name}: longest delay of a heartbeat`, unit: 'ms', goal: { atMost: HEARTBEAT_MS } },

@@ -19,6 +19,7 @@ export const KUBERNETES_PROGRAMS = [
   'kube-controller-manager',
   'kube-scheduler',
   'kubelet',
+  'kubectl',
   'etcd',
   'containerd',
   'ctr',
@@ -60,7 +61,8 @@ export const startKubernetes: StartPeerSystem = async (machines, atEnd) => {
   };
   const waitFor = (what: string, ask: () => Promise<unknown>) =>
     until(what, ask, START_LIMIT_MS, () => readFileSync(join(cwd, 'log'), 'utf8').slice(-4_000));
-  const call = connectApi(await entrance(API_PORT), readFileSync(join(cwd, 'cert.pem')), token);
+  const port = await entrance(API_PORT);
+  const call = connectApi(port, readFileSync(join(cwd, 'cert.pem')), token);
   start('manager', ['etcd']);
   start('manager', [...API_SERVER, `--advertise-address=${address}`]);
   await waitFor('the API of Kubernetes is ready', () => call('GET', '/readyz'));
@@ -79,7 +81,15 @@ export const startKubernetes: StartPeerSystem = async (machines, atEnd) => {
     // A node is tainted until the controller has seen it ready.
     return nodes.filter(({ spec }) => !spec.taints).length === 2;
   });
+  const file = join(cwd, 'deployment.json');
+  const unchanged = { apiVersion: 'apps/v1', kind: 'Deployment', ...deploymentOf('same', [], 0) };
+  await writeFile(file, JSON.stringify(unchanged));
+  const client = [
+    ...['env', `HOME=${cwd}`, 'kubectl', `--kubeconfig=${cwd}/kubeconfig`],
+    `--server=https://127.0.0.1:${port}`,
+  ];
   return {
+    commands: { apply: [...client, 'apply', '-f', file], list: [...client, 'get', 'nodes'] },
     version: (await run('kubelet', ['--version'])).stdout.trim(),
     async create(name, command, replicas) {
       await call('POST', DEPLOYMENTS, deploymentOf(name, command, replicas));

@@ -7,12 +7,18 @@ import { join } from 'node:path';
 import { isEnded, readStat, signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import type { Network, NetworkHost } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
-import { sumResidentBytes } from '../process-usage.ts';
+import { sumCpuMs, sumResidentBytes } from '../process-usage.ts';
 import { listProcesses, readProcessFile, withDescendants } from '../sleepers.ts';
 
 const CGROUPS = '/sys/fs/cgroup';
 /** The mounts of a program disappear with its last process. */
 const OWN_MOUNTS = ['unshare', '--mount', '--propagation', 'slave'];
+/** Tendril prefers crun, unless it is too old or the machine mixes both versions of cgroups. */
+const RUNTIME_MOUNTS = {
+  crun: `umount ${CGROUPS}/unified`,
+  runc: `old=$(mktemp); printf '#!/bin/sh\\necho crun version 0.1' >$old; chmod +x $old
+mount --bind $old "$(command -v crun)"`,
+};
 
 export class PeerMachine {
   readonly host: NetworkHost;
@@ -22,14 +28,22 @@ export class PeerMachine {
   readonly #namespace: string;
 
   private constructor(network: Network, name: string, host: NetworkHost) {
-    this.host = { ...host, command: [...host.command, ...OWN_MOUNTS] };
+    this.host = host;
     this.#network = network;
     this.#name = name;
     this.#namespace = `net:[${statSync(network.pathOf(name)).ino}]`;
   }
 
   static async add(network: Network, name: string): Promise<PeerMachine> {
-    return new PeerMachine(network, name, await network.add(name));
+    const host = await network.add(name);
+    return new PeerMachine(network, name, { ...host, command: [...host.command, ...OWN_MOUNTS] });
+  }
+
+  /** The same machine, with mounts that make Tendril choose this OCI runtime. */
+  withRuntime(runtime: keyof typeof RUNTIME_MOUNTS): PeerMachine {
+    const script = `${RUNTIME_MOUNTS[runtime]} 2>/dev/null; exec "$@"`;
+    const command = [...this.host.command, 'sh', '-c', script, 'sh'];
+    return new PeerMachine(this.#network, this.#name, { ...this.host, command });
   }
 
   /** Without the relay through which the benchmark reaches the machine. */
@@ -41,6 +55,11 @@ export class PeerMachine {
 
   get residentMb(): number {
     return sumResidentBytes(this.pids) / 1e6;
+  }
+
+  /** Includes the processes that have exited. */
+  get cpuMs(): number {
+    return sumCpuMs(this.pids);
   }
 
   /** As a loss of power: no packet tells the other machine. */

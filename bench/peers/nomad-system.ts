@@ -40,9 +40,12 @@ export function nomadWith(driver: NomadDriver): StartPeerSystem {
           output = `${output}${text}`.slice(-OUTPUT_KEPT);
         });
     }
-    const url = `http://127.0.0.1:${await machines.manager.host.entrance(HTTP_PORT)}/v1`;
+    const url = `http://127.0.0.1:${await machines.manager.host.entrance(HTTP_PORT)}`;
     const call = async (method: string, path: string, body?: object): Promise<unknown> => {
-      const response = await fetch(`${url}${path}`, { method, body: JSON.stringify(body) ?? null });
+      const response = await fetch(`${url}/v1${path}`, {
+        method,
+        body: JSON.stringify(body) ?? null,
+      });
       if (!response.ok) throw new Error(`Nomad, ${method} ${path}: ${await response.text()}`);
       return response.json();
     };
@@ -52,7 +55,12 @@ export function nomadWith(driver: NomadDriver): StartPeerSystem {
     };
     const isReady = async () => (await countReady()) === 2;
     await until('both nodes of Nomad are ready', isReady, 120_000, () => output);
+    const job = join(directory, 'job.json');
+    await writeFile(job, JSON.stringify({ Job: jobOf(driver, 'unchanged', ['true'], 0) }));
+    const client = ['env', `NOMAD_ADDR=${url}`, 'nomad'];
+    const apply = [...client, 'job', 'run', '-detach', '-json', job];
     return {
+      ...(engines && { commands: { apply, list: [...client, 'node', 'status'] } }),
       version: [...stdout.split('\n', 1), ...(engines ? [engines.version] : [])].join(' on '),
       async create(name, command, replicas) {
         await call('POST', '/jobs', { Job: jobOf(driver, name, command, replicas) });

@@ -3,16 +3,18 @@
  * says what differs between them.
  *
  * Each system has two machines, which are network namespaces: a manager that also runs work, and a
- * worker. Tendril runs containers both with its built-in backend and on Docker. With Docker, each
- * machine has its own engine. All machines have the image already, and a shell loop around `runc`
- * gives the lower bound. The program is `sleep`. A time ends when `/proc` shows this program, so no
- * system's own report counts.
+ * worker. Tendril runs containers with its built-in backend, which prefers crun, with that backend
+ * and runc, and on Docker. With Docker, each machine has its own engine. All machines have the
+ * image already, and a shell loop around `runc` gives the lower bound for runc. The program is
+ * `sleep`. A time ends when `/proc` shows this program, so no system's own report counts.
  *
  * The figures:
  *  - idle memory: the resident memory of all processes of a machine, with the container engine,
  *    before the first service. A program file that several of them share counts once.
  *  - memory with one instance: the same sum, 20 s after the start of an instance.
  *  - start one: from the request to the API; the median of five, in turns with the other systems.
+ *  - CPU time of a list, or of an unchanged apply: of the client alone, the mean of 20 runs.
+ *    Tendril lists sites, and the others nodes. The file has one service.
  *  - replace a killed process: SIGKILL to an instance that has run for 20 s; once.
  *  - replace a node without power: the link of the worker is cut and all its processes are killed,
  *    until its instance runs on the manager; once.
@@ -20,7 +22,9 @@
  *    take turns, and each is switched off after its turn.
  */
 
+import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { Network } from '../../test/rig/network.ts';
@@ -33,7 +37,12 @@ import { PeerMachine } from './machine.ts';
 import { nomadWith } from './nomad-system.ts';
 import { startRuncLoop } from './runc-loop.ts';
 import { startSwarm } from './swarm-system.ts';
-import type { AddCleanup, PeerMachines, PeerSystem, StartPeerSystem } from './system.ts';
+import {
+  type PeerMachines,
+  type PeerSystem,
+  type StartPeerSystem,
+  withCleanups,
+} from './system.ts';
 import { tendrilWith } from './tendril-system.ts';
 
 const SETTLE_MS = 20_000;
@@ -43,7 +52,13 @@ const PAUSE_MS = 1_000;
 
 const BUILTIN = 'Tendril, containers';
 const SWARM = 'Swarm, containers';
+const WITH_RUNC = 'Tendril with runc';
+const NOMAD = 'Nomad, containers';
+const KUBERNETES = 'Kubernetes';
 const BARE = 'runc in a loop';
+
+const COMMANDS = { list: 'CPU time of a list', apply: 'CPU time of an unchanged apply' } as const;
+const COMMAND_RUNS = 20;
 
 interface Contender extends PeerMachines, PeerSystem {
   readonly name: string;
@@ -51,59 +66,61 @@ interface Contender extends PeerMachines, PeerSystem {
 }
 
 export const peers: Bench = {
-  async run(context) {
-    const network = await Network.open();
-    const machines: PeerMachine[] = [];
-    const cleanups: (() => Promise<unknown>)[] = [() => network.close()];
-    const atEnd: AddCleanup = (cleanup) => void cleanups.unshift(cleanup);
-    const addMachine = async () => {
-      machines.push(await PeerMachine.add(network, `m${machines.length + 1}`));
-      return must(machines.at(-1), 'the new machine');
-    };
-    try {
-      const contenders: Contender[] = [];
-      for (const [name, start] of systemsOf(context)) {
-        context.logProgress(`starts ${name}`);
-        const pair = { manager: await addMachine(), worker: await addMachine() };
-        contenders.push({ name, figures: [], ...pair, ...(await start(pair, atEnd)) });
+  run: (context) =>
+    withCleanups(async (atEnd) => {
+      const network = await Network.open();
+      atEnd(() => network.close());
+      const machines: PeerMachine[] = [];
+      const addMachine = async () => {
+        machines.push(await PeerMachine.add(network, `m${machines.length + 1}`));
+        return must(machines.at(-1), 'the new machine');
+      };
+      try {
+        const contenders: Contender[] = [];
+        for (const [name, start] of systemsOf(context)) {
+          context.logProgress(`starts ${name}`);
+          const pair = { manager: await addMachine(), worker: await addMachine() };
+          contenders.push({ name, figures: [], ...pair, ...(await start(pair, atEnd)) });
+        }
+        await measureAll(contenders, context);
+        const figures = contenders.flatMap((one) => one.figures);
+        return [...figures, ...ratiosOf(figures, context)];
+      } finally {
+        for (const machine of machines) await machine.switchOff();
       }
-      await measureAll(contenders, context);
-      return withGoals(
-        contenders.flatMap(({ figures }) => figures),
-        context,
-      );
-    } finally {
-      for (const machine of machines) await machine.switchOff();
-      for (const cleanup of cleanups) await cleanup();
-    }
-  },
+    }),
 };
 
-/** The goals of the built-in backend follow from Swarm and the bare loop in the same run. */
-function withGoals(figures: readonly Figure[], { instances }: BenchContext): Figure[] {
-  const bounds: Record<string, (swarm: number, bare: number) => number> = {
-    'start one': (swarm, bare) => Math.min(bare + 60, swarm / 4),
-    [`start ${instances}`]: (swarm, bare) => Math.min(1.5 * bare, swarm / 4),
-    'memory with one instance, worker': (swarm) => 0.7 * swarm,
-  };
-  return figures.map((one) => {
-    const [work = '', system] = one.name.split(': ');
-    const of = (peer: string) =>
-      figures.find(({ name }) => name === `${work}: ${peer}`)?.value ?? 0;
-    const bound = system === BUILTIN ? bounds[work]?.(of(SWARM), of(BARE)) : undefined;
-    return bound === undefined
-      ? one
-      : { ...one, goal: `≤ ${bound.toFixed(1)}`, met: one.value <= bound };
+/** The goals of the built-in backend, as ratios to the best of some other systems in this run. */
+function ratiosOf(figures: readonly Figure[], { instances }: BenchContext): Figure[] {
+  const goals = [
+    ['idle memory, worker', BUILTIN, [SWARM], 0.5],
+    ['memory with one instance, worker', BUILTIN, [SWARM], 0.5],
+    ['start one', BUILTIN, [SWARM, NOMAD, KUBERNETES], 0.5],
+    [`start ${instances}`, WITH_RUNC, [BARE], 1.5],
+    [COMMANDS.list, BUILTIN, [NOMAD, KUBERNETES], 1],
+    [COMMANDS.apply, BUILTIN, [NOMAD, KUBERNETES], 1],
+  ] as const;
+  return goals.flatMap(([work, own, others, atMost]) => {
+    const of = (system: string) => figures.find(({ name }) => name === `${work}: ${system}`)?.value;
+    const measured = others.filter((one) => of(one) !== undefined);
+    const [best] = measured.toSorted((a, b) => Number(of(a)) - Number(of(b)));
+    if (!best) return [];
+    const unit = `× ${best.split(',')[0]}`;
+    return figure({ name: `${work}: ratio`, unit, goal: { atMost } }, [
+      Number(of(own)) / Number(of(best)),
+    ]);
   });
 }
 
 function systemsOf({ isRecorded, logProgress }: BenchContext) {
   const systems: [name: string, start: StartPeerSystem, programs?: readonly string[]][] = [
-    [BUILTIN, tendrilWith('builtin')],
+    [BUILTIN, tendrilWith('crun')],
+    [WITH_RUNC, tendrilWith('runc')],
     ['Tendril on Docker', tendrilWith('engine')],
     [SWARM, startSwarm],
-    ['Nomad, containers', nomadWith('docker'), ['nomad']],
-    ['Kubernetes', startKubernetes, KUBERNETES_PROGRAMS],
+    [NOMAD, nomadWith('docker'), ['nomad']],
+    [KUBERNETES, startKubernetes, KUBERNETES_PROGRAMS],
     ['Tendril, processes', tendrilWith('process')],
     ['Nomad, processes', nomadWith('raw_exec'), ['nomad']],
     [BARE, startRuncLoop],
@@ -133,6 +150,8 @@ async function measureAll(all: readonly Contender[], context: BenchContext): Pro
   for (let run = 0; run < STARTS; run++)
     for (const [one, samples] of startsMs) samples.push(await startAndRemove(one, `one-${run}`));
   for (const [one, samples] of startsMs) addFigure(one, 'start one', 'ms', samples);
+  logProgress('runs the command lines');
+  for (const one of all) await measureCommands(one);
   logProgress('kills a process, and then a node');
   // The systems mostly wait for their timeouts, so they do that at the same time.
   const failures = await Promise.allSettled(
@@ -148,6 +167,23 @@ async function measureAll(all: readonly Contender[], context: BenchContext): Pro
     addFigure(one, `start ${instances}`, 's', [tookMs / 1_000]);
     await delay(PAUSE_MS);
     await one.manager.switchOff();
+  }
+}
+
+async function measureCommands(one: Contender): Promise<void> {
+  if (!one.commands) return;
+  const env = { PATH: process.env.PATH };
+  for (const kind of ['list', 'apply'] as const) {
+    const command = one.commands[kind];
+    const run = (count: number) => {
+      const script = `for run in $(seq ${count}); do "$@" >/dev/null; done; times`;
+      return promisify(execFile)('sh', ['-ec', script, 'sh', ...command], { env });
+    };
+    await run(2); // creates the service, and fills the client's caches
+    // The second line of `times` has the user and system time of the shell's children.
+    const times = [...(await run(COMMAND_RUNS)).stdout.matchAll(/(\d+)m([\d.]+)s/g)].slice(2);
+    const seconds = times.reduce((sum, [, m, s]) => sum + 60 * Number(m) + Number(s), 0);
+    addFigure(one, COMMANDS[kind], 'ms', [(1_000 * seconds) / COMMAND_RUNS]);
   }
 }
 

@@ -114,12 +114,16 @@ export class VirtualNode implements VirtualChild {
     for (const assignment of set) {
       const { id } = assignment;
       this.assignments.set(id, assignment);
-      if (this.#reports.has(id)) continue;
-      this.starts += 1;
-      this.#startedAtMs = virtualMs + START_MS;
+      const known = this.#reports.get(id);
+      if (known && (assignment.isStaging || !known.isStaged)) continue;
+      if (!assignment.isStaging) {
+        this.starts += 1;
+        this.#startedAtMs = virtualMs + START_MS;
+      }
       this.#reports.set(id, {
         id,
-        state: 'STARTING',
+        state: assignment.isStaging ? 'SCHEDULED_NODE' : 'STARTING',
+        ...(assignment.isStaging && { isStaged: true }),
         reason: '',
         node: '',
         endpoints: [],

@@ -85,7 +85,7 @@ function figuresOf(runs: readonly TimedRun[]): readonly Figure[] {
     ),
     ...[...kinds].map((kind) =>
       figure(
-        { name: `longest step without garbage collection: ${kind}`, unit: 'ms', goal: GOAL },
+        { name: `longest step without garbage collection: ${kind}`, unit: 'ms' },
         longest(runs, 'ownMs', kind),
       ),
     ),

@@ -43,9 +43,13 @@ fi
 exec "$@"
 `;
 
+export function findPostgresHome(): string {
+  return `/usr/lib/postgresql/${Math.max(...readdirSync('/usr/lib/postgresql').map(Number))}`;
+}
+
 export function buildPostgresImage(): Promise<CachedImage> {
-  const version = Math.max(...readdirSync('/usr/lib/postgresql').map(Number));
-  const [home, share] = [`/usr/lib/postgresql/${version}`, `/usr/share/postgresql/${version}`];
+  const home = findPostgresHome();
+  const share = home.replace('/lib/', '/share/');
   return buildImage({
     name: 'localhost/postgres:test',
     programs: [
