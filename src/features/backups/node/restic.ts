@@ -99,7 +99,6 @@ export interface UnpackOptions {
 export class ResticRepository {
   readonly directory: string;
   readonly password: string;
-  #isResticChecked = false;
 
   constructor(directory: string, password: string) {
     this.directory = directory;
@@ -230,12 +229,7 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
     { isUrgent, mounts = [], ...request }: ResticRun,
     isWritable = true,
   ): Promise<string> {
-    // Otherwise the failure of a restic that is too old would count as damage.
-    if (!this.#isResticChecked) {
-      const { available, detail } = await detectRestic(request.signal);
-      if (!available) throw new CodedError('volume_failed', detail);
-      this.#isResticChecked = true;
-    }
+    if (!hasFoundRestic) await requireRestic(request.signal);
     for (const name of isWritable ? ['locks', 'tmp'] : []) {
       await rm(join(this.directory, name), { recursive: true, force: true });
       await mkdir(join(this.directory, name), { recursive: true, mode: 0o700 });
@@ -253,8 +247,21 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
         RESTIC_PASSWORD: this.password,
         TMPDIR: isWritable ? '/repository/tmp' : '/tmp',
       },
+    }).catch(async (error: unknown) => {
+      if (error instanceof ToolFailure) await requireRestic(request.signal);
+      throw error;
     });
   }
+}
+
+/** Only the first run waits for the check, because a database may be frozen during the others. */
+let hasFoundRestic = false;
+
+/** The failure of a restic that is missing or too old must not count as damage. */
+async function requireRestic(signal: AbortSignal | undefined): Promise<void> {
+  const { available, detail } = await detectRestic(signal);
+  hasFoundRestic = available;
+  if (!available) throw new CodedError('volume_failed', detail);
 }
 
 function isDamage({ code, errors, exitCode }: ToolFailure): boolean {

@@ -206,7 +206,8 @@ class SnapshotWriter {
   readonly #init: WriterInit;
   /** The result of the latest pass, or else the previous snapshot. */
   #latest: string | undefined;
-  #passStartMs: number | undefined;
+  #passStartMs = 0;
+  #hasRead = false;
   /** Read when a pass starts, so that the files have every migration that it calls complete. */
   #releases: readonly DataRelease[] = [];
 
@@ -231,7 +232,8 @@ class SnapshotWriter {
     const { mounts } = this.#init;
     this.#releases = components.agent.core.migrated.releasesOf(this.#application.name);
     const signal = limit ? AbortSignal.any([limit, this.#init.signal]) : this.#init.signal;
-    if (this.#passStartMs !== undefined) await this.#runOnData(MARK_RACY, signal);
+    if (this.#hasRead) await this.#runOnData(MARK_RACY, signal);
+    this.#hasRead = true;
     if (isLive) await this.flush();
     const pass = { host, isLive, mounts, parent: this.#latest };
     this.#latest = await whileSpaceLasts({ clock, signal }, this.#repository.directory, (guarded) =>
@@ -269,7 +271,7 @@ class SnapshotWriter {
   }
 
   #runOnData(script: string, signal: AbortSignal): Promise<string> {
-    const sinceSeconds = ((this.#passStartMs ?? 0) / 1000).toFixed(3);
+    const sinceSeconds = (this.#passStartMs / 1000).toFixed(3);
     const mounts = this.#init.mounts.map((mount) => ({ ...mount, isWritable: true }));
     return runInSandbox({ command: ['sh', '-c', script, 'sh', sinceSeconds], mounts, signal });
   }
