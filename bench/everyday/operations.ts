@@ -64,7 +64,7 @@ const routesSchema = z.object({
 
 /** Streams, and routes that need a query, a real node, or a feature that the fleet lacks. */
 const OTHER_ROUTES =
-  /\{|^\/metrics|\/(children|debug|watch|logs|resolve|directory|script|pair|formation|stored|held)\b/;
+  /\{|^\/metrics|s0\/users|\/(children|debug|watch|logs|resolve|directory|script|pair|formation|stored|held)\b/;
 
 export function commandOf(fleet: Deployment, line: string): EverydayOperation {
   const run = async () => {
