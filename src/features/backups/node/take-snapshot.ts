@@ -33,6 +33,8 @@ import type { ResticRepository } from './restic.ts';
 
 /** In this time, so much has changed that another live pass pays off. */
 const SLOW_PASS_MS = 30_000;
+/** The longest freeze of a snapshot that has skipped the live pass. */
+const REFRESH_FREEZE_MS = 2_000;
 /** The kernel stamps files with a clock that lags by up to one tick. */
 const TICK_MS = 20;
 
@@ -97,8 +99,8 @@ function takeInTwoPasses(
   order: SnapshotOrder,
 ): Promise<VolumeSnapshot> {
   const { agent, clock } = application.components;
-  const { folders, freezeMs: limitMs = backupLimits.freezeMs, progress } = order;
-  return withSnapshotWriter(application, order, async (writer) => {
+  const { folders, freezeMs = backupLimits.freezeMs, progress } = order;
+  return withSnapshotWriter(application, order, async (writer, limitMs = freezeMs) => {
     const reason = 'a snapshot is being taken';
     const { hostFolders, volumes } = folders;
     const { name } = application;
@@ -132,7 +134,7 @@ function takeInTwoPasses(
 export async function withSnapshotWriter<T>(
   application: LocalApplication,
   order: SnapshotOrder,
-  finish: (writer: Pick<SnapshotWriter, 'commit' | 'runPass'>) => Promise<T>,
+  finish: (writer: Pick<SnapshotWriter, 'commit' | 'runPass'>, freezeMs?: number) => Promise<T>,
 ): Promise<T> {
   const { components, snapshots } = application;
   const { agent, clock } = components;
@@ -151,9 +153,16 @@ export async function withSnapshotWriter<T>(
   });
   const before = await repository.listFiles().catch(() => null);
   try {
+    if (refreshesMs && application.referenceMs - refreshesMs < SLOW_PASS_MS)
+      try {
+        await writer.flush();
+        return await finish(writer, REFRESH_FREEZE_MS);
+      } catch (error) {
+        if (writer.isCommitted || signal.aborted) throw error;
+        // A large file may have changed, which only a live pass has time for.
+      }
     const startMs = clock.elapsedMs();
-    const isFresh = refreshesMs && application.referenceMs - refreshesMs < SLOW_PASS_MS;
-    await (isFresh ? writer.flush() : writer.runPass(true));
+    await writer.runPass(true);
     if (clock.elapsedMs() - startMs > SLOW_PASS_MS) await writer.runPass(true);
     return await finish(writer);
   } catch (error) {
