@@ -11,7 +11,7 @@ import { O_PATH } from '../shared/containers/container-subpaths.ts';
 import { isHere } from '../shared/containers/listening-ports.ts';
 import { withoutFiles } from '../shared/linux/close-files.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
-import { endProcesses } from '../shared/linux/process-tree.ts';
+import { endProcesses, endProcessTree } from '../shared/linux/process-tree.ts';
 import { startInTerminal } from '../shared/linux/terminal.ts';
 import { followCommand } from '../shared/supervisor/follow-command.ts';
 import { execute, runOf, startFailure } from '../shared/supervisor/run.ts';
@@ -146,6 +146,8 @@ export class OciCommands {
     );
     if (child.pid === undefined) throw await startFailure(child);
     const tree = { ...runOf(child, { cgroups: [], uid: null }), cgroup: null };
+    // A wrapper that exits by itself has waited for the OCI runtime.
+    child.once('exit', (_, killedBy) => killedBy && void endProcessTree(this.#clock, tree));
     return followCommand(this.#clock, child, tree, request);
   }
 }
