@@ -51,7 +51,6 @@ export const CALLS_SITES =
 const NAMES: Readonly<Record<string, string>> = {
   applications: 'shop',
   clusters: 'shop-0',
-  decisions: '1',
   namespaces: 'default',
   rollouts: 'shop',
   services: 'shop-s0',
