@@ -97,6 +97,14 @@ test('the oldest results are dropped above their limit', () => {
   expect(shares.flatMap(([name]) => (recent.find(name, '') ? name : []))).toEqual(['b', 'c']);
 });
 
+test('a preview of another version does not displace the results of the applied one', () => {
+  const recent = new RecentResults();
+  for (const inputs of ['old', 'applied', 'preview', 'preview'])
+    recent.keep('shop', inputs, new KnownResults());
+  const kept = ['old', 'applied', 'preview'].filter((inputs) => recent.find('shop', inputs));
+  expect(kept).toEqual(['applied', 'preview']);
+});
+
 describe('files that are parsed once', () => {
   const convert = (texts: string[], ID: string, parsedFiles: ParsedFiles) => {
     const files = texts.map((text, at) => ({ path: `${at}.yaml`, text }));

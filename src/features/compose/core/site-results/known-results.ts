@@ -56,28 +56,39 @@ export function keyOfValues(names: readonly string[], values: SiteValues): strin
 /** About what an entry of `RecentResults` takes besides its results. */
 const ENTRY_BYTES = 1024;
 
-/** The results of each application's latest `apply` or `plan`, as far as they fit into a limit. */
+/** One for the applied version, and one for a version that is being previewed. */
+const ENTRIES_PER_APPLICATION = 2;
+
+interface RecentEntry {
+  readonly application: string;
+  readonly inputs: string;
+  readonly results: KnownResults;
+  readonly bytes: number;
+}
+
+/** The results of each application's latest conversions, as far as they fit into a limit. */
 export class RecentResults {
-  /** Oldest first. */
-  readonly #entries = new Map<string, { inputs: string; results: KnownResults; bytes: number }>();
+  /** Newest first. */
+  #entries: readonly RecentEntry[] = [];
 
   /** `inputs` stands for everything besides the values of a site that the results depend on. */
   find(application: string, inputs: string): KnownResults | undefined {
-    const entry = this.#entries.get(application);
-    return entry?.inputs === inputs ? entry.results : undefined;
+    return this.#entries.find((one) => one.application === application && one.inputs === inputs)
+      ?.results;
   }
 
   keep(application: string, inputs: string, results: KnownResults): void {
     const { composeRecentResultsBytes: max } = composeLimits;
     const bytes = ENTRY_BYTES + inputs.length + results.bytes;
-    this.#entries.delete(application);
     if (bytes > max) return;
-    this.#entries.set(application, { inputs, results, bytes });
-    let total = [...this.#entries.values()].reduce((sum, one) => sum + one.bytes, 0);
-    for (const [oldest, entry] of this.#entries) {
-      if (total <= max) break;
-      this.#entries.delete(oldest);
-      total -= entry.bytes;
-    }
+    let [total, own] = [bytes, 1];
+    const others = this.#entries.filter((one) => {
+      const isOwn = one.application === application;
+      if (isOwn && (one.inputs === inputs || own === ENTRIES_PER_APPLICATION)) return false;
+      own += Number(isOwn);
+      total += one.bytes;
+      return total <= max;
+    });
+    this.#entries = [{ application, inputs, results, bytes }, ...others];
   }
 }
