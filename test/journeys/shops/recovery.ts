@@ -13,7 +13,7 @@ import { readEvidence, waitForConvergence, waitForOutages, waitForSales } from '
 /** Its link is metered, and it has a second service with data. */
 export const LOST_SITE = 'ulm';
 
-/** Much shorter than a freeze, in which restic has to derive its key. */
+/** Much shorter than a freeze, in which restic waits 200 ms for its lock. */
 const FREEZE_POLL_MS = 20;
 
 /** How many receipts a till had printed at a moment when its database was frozen. */
