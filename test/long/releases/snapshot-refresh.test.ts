@@ -1,6 +1,6 @@
 /** The snapshot just before a migration has the last writes of the old version. */
 import { execFileSync } from 'node:child_process';
-import { onTestFinished, expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../../rig/deployment.ts';
 import { manifestOf, succeeds } from '../../rig/image-site.ts';
 import { inOwnNetwork } from '../../rig/own-network.ts';
