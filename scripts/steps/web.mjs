@@ -70,7 +70,7 @@ const withOwnErrors = {
   },
 };
 
-const LIMITS = /\/(base\/limits\/[\w-]+|limits)\.ts$/;
+const LIMITS = /\/(base\/limits\/[\w-]+-limits|limits)\.ts$/;
 
 /** Removes each limit that a first bundle names only once, which is where it is defined. */
 function withoutUnreadLimits({ outputFiles }) {
