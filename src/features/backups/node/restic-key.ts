@@ -9,7 +9,7 @@ import { poly1305 } from '@noble/ciphers/_poly1305.js';
 
 const SCRYPT = { N: 1024, r: 8, p: 1 } as const;
 
-/** `masterKey` is the output of `restic cat masterkey`. The file belongs into the folder `keys`. */
+/** `masterKey` is the output of `restic cat masterkey`. The file belongs in the folder `keys`. */
 export function createKeyFile(masterKey: string, password: string) {
   const [salt, nonce] = [randomBytes(64), randomBytes(16)];
   const keys = scryptSync(password, salt, 64, SCRYPT);
