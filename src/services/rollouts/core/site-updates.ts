@@ -21,8 +21,15 @@ export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord)
   return context.state.children.get(child ?? '')?.record.kind === 'cluster';
 }
 
+/** Cached for the round, because the release to each site asks. */
+const placelessByPlan = new WeakMap<ServicePlan, boolean>();
+
 /** Whether the version on trial has a new `placement` that selects no known place. */
 export function isPlaceless(plan: ServicePlan): boolean {
+  return placelessByPlan.getOrInsertComputed(plan, selectsNoPlace);
+}
+
+function selectsNoPlace(plan: ServicePlan): boolean {
   const { context, kept, service, spec } = plan;
   // A placement that selects no node at one site may well select nodes at the others.
   if (service.owner === 'parent' || plan.isOwn || isAbsent(spec)) return false;
