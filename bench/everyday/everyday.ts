@@ -119,14 +119,15 @@ function projectOf(count: number, release: number): object {
   return { name: 'shop', 'x-tendril': { perSite: true }, services: Object.fromEntries(services) };
 }
 
-/** Waits until the root has had no event for three seconds. */
+/** Waits until no rollout is progressing, and the root has had no event for three seconds. */
 async function settle({ deployment }: EverydayFleet): Promise<void> {
-  const readLatest = async () =>
-    JSON.stringify(await deployment.api('root').transport.json('GET', '/v1/events'));
+  const read = async (path: string) =>
+    JSON.stringify(await deployment.api('root').transport.json('GET', path));
   const isQuiet = async () => {
-    const before = await readLatest();
+    const before = await read('/v1/events');
     await delay(3_000);
-    return before === (await readLatest());
+    const isProgressing = /"state":"(progressing|rolling-back)"/.test(await read('/v1/rollouts'));
+    return !isProgressing && before === (await read('/v1/events'));
   };
   await until('the fleet has settled', isQuiet, 900_000);
 }
