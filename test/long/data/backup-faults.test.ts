@@ -301,7 +301,8 @@ test.each(['size=1m', 'nr_inodes=50'])(
   async (limit) => {
     await sh(`mkdir ${HOST}/parts; head -c 2M /dev/urandom | split -b 20K - ${HOST}/parts/`);
     await saveAndChange();
-    cleanUp(`umount ${HOST}; rm -r ${HOST}/parts`);
+    // The node may be looking at the folder just then.
+    cleanUp(`timeout 20 sh -c 'until umount ${HOST}; do sleep 0.1; done'; rm -r ${HOST}/parts`);
     await sh(`mount -t tmpfs -o ${limit} small ${HOST}; echo current >${HOST}/sales`);
     await expect(tendril('volume restore till --yes')).rejects.toThrow(/does\s+not\s+fit/);
     expect(await sh(`cat ${PLAIN}/sales ${HOST}/sales`)).toBe('current\ncurrent');

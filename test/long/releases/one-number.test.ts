@@ -77,7 +77,15 @@ async function listShown(site: string): Promise<Record<string, unknown[]>> {
   const wide = 'get instances -o wide';
   const status = new RegExp(`^ +${site} +\\S+ +(\\d+)`, 'm');
   await goTo(page, '#/applications/shop');
-  const onApplication = await rowsWith(page, 'sites', site).locator('td').nth(2).textContent();
+  const cells = rowsWith(page, 'sites', site).locator('td');
+  await cells.first().waitFor();
+  const titles = await page
+    .getByRole('table', { name: 'sites', exact: true })
+    .getByRole('columnheader')
+    .allTextContents();
+  const onApplication = await cells
+    .nth(titles.findIndex((title) => title.startsWith('Running')))
+    .textContent();
   await goTo(page, '#/sites');
   const inSiteList = await rowsWith(page, 'sites', site)
     .getByText(/^v\d+$/)
