@@ -24,6 +24,16 @@ const ISOLATED = [
   'src/features/*/e2e/**/*.test.ts',
 ];
 
+/** For workers that run many files, and spend their time in the sources. */
+const SHARED_PROCESS = {
+  // A process for each file would load the sources again.
+  isolate: false,
+  // Vite turns each use of an import into a call, which V8 optimises less well.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // The other workers leave no core for a collector's threads.
+  execArgv: ['--min-semi-space-size=32', '--single-threaded-gc'],
+};
+
 // This file knows all tests. scripts/steps/tiers.mjs says which command runs which.
 export default defineConfig({
   test: {
@@ -56,8 +66,7 @@ export default defineConfig({
           name: 'shared',
           include: ['test/**/*.test.ts'],
           exclude: ISOLATED,
-          // A process for each file would load the sources again.
-          isolate: false,
+          ...SHARED_PROCESS,
         },
       },
       {
@@ -66,8 +75,7 @@ export default defineConfig({
           name: 'units',
           include: ['src/**/*.test.ts', 'web/**/*.test.ts'],
           exclude: ISOLATED,
-          // The code has no state outside of its objects, so that its tests can share a process.
-          isolate: false,
+          ...SHARED_PROCESS,
         },
       },
     ],
