@@ -48,6 +48,7 @@ const programs = [
 /** Inputs of every program, besides its own sources. */
 const commonInputs = [
   'scripts/build.mjs',
+  'scripts/steps/merge-chunks.mjs',
   'scripts/steps/mqtt-length-cache.mjs',
   'scripts/steps/notices.mjs',
   'package.json',
@@ -138,6 +139,7 @@ const withoutClientCommands = withoutLazyImports(
 );
 
 const CODE_CACHE_PROGRAM = 'scripts/steps/code-cache.ts';
+const CONVERSION_PROGRAM = 'src/features/compose/node/conversion-program.ts';
 
 const importedForEffect = ['reflect-metadata'];
 
@@ -172,21 +174,18 @@ async function compile({ plugins = [], ...options }) {
   });
 }
 
-async function bundleProgram({ name, entry }, constants, plugins = []) {
+async function bundleProgram({ name, entry }, constants, options = {}) {
   const { outputFiles, metafile } = await compile({
     entryPoints: { [name]: entry },
     chunkNames: 'chunks/[name]-[hash]',
     splitting: true,
     format: 'esm',
-    plugins,
     banner: { js: banner },
     define: constants,
+    ...options,
   });
   assertNamesSurvive(metafile);
-  // The file that names the chunks is replaced last, so that a program that starts meanwhile is
-  // either the old or the new one.
-  const files = outputFiles.toSorted((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
-  return { files, metafile, inputs: [], packages: [] };
+  return { files: outputFiles, metafile, inputs: [], packages: [] };
 }
 
 /** Bundles the commands of a node as modules, and all others as one script (ADR 0003). */
@@ -209,8 +208,14 @@ async function bundleTendril(program, constants) {
       ...constants,
       TENDRIL_COMMANDS_SCRIPT: JSON.stringify(relative(dist, script.path)),
     },
-    [withoutClientCommands],
+    // Rolldown creates `require` once for all chunks.
+    { plugins: [withoutClientCommands], banner: {} },
   );
+  const { mergeChunks } = await import('./steps/merge-chunks.mjs');
+  const childEntries = Object.entries(node.metafile.outputs)
+    .filter(([, { entryPoint }]) => entryPoint === CONVERSION_PROGRAM)
+    .map(([path]) => join(root, path));
+  const modules = await mergeChunks(node.files, join(dist, 'tendril.js'), childEntries);
   // One file, because Node takes longer to find a module than to compile one of this size.
   const launcher = await compile({
     entryPoints: ['src/launcher.ts'],
@@ -220,7 +225,7 @@ async function bundleTendril(program, constants) {
   const cache = await buildCodeCache(script);
   return {
     ...node,
-    files: [...commands.outputFiles, cache, ...node.files, ...launcher.outputFiles],
+    files: [...commands.outputFiles, cache, ...modules, ...launcher.outputFiles],
     inputs: [CODE_CACHE_PROGRAM, ...ownInputs(commands.metafile), ...ownInputs(launcher.metafile)],
     packages: bundledPackages(commands.metafile),
   };
@@ -259,7 +264,9 @@ async function bundle(program, version) {
     name === 'web'
       ? await (await import('./steps/web.mjs')).bundleWeb(entry)
       : await bundleCode(program, { TENDRIL_VERSION: JSON.stringify(version) });
-  for (const file of files) replaceFile(file.path, file.contents);
+  // The files that name the chunks are replaced last, so that a new process finds all of them.
+  for (const file of files.toSorted((a, b) => Number(isEntry(a)) - Number(isEntry(b))))
+    replaceFile(file.path, file.contents);
   const inputs = [...commonInputs, ...more.inputs, ...ownInputs(metafile)];
   replaceFile(
     recordPath(name),

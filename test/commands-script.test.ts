@@ -1,4 +1,5 @@
 /** What keeps the start of a command fast, checked without timing anything (ADR 0003). */
+import { isAscii } from 'node:buffer';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
@@ -13,10 +14,14 @@ const DIST = new URL('../dist/', import.meta.url);
 
 beforeAll(ensureBuilt);
 
-function commandsScript(): URL {
+function listScripts(): string[] {
   const record = readFileSync(new URL('.tendril.json', DIST), 'utf8');
   const { outputs } = JSON.parse(record) as { outputs: readonly string[] };
-  return new URL(outputs.find((path) => /commands-\w+\.js$/.test(path)) ?? '', DIST);
+  return outputs.filter((path) => path.endsWith('.js'));
+}
+
+function commandsScript(): URL {
+  return new URL(listScripts().find((path) => /\/commands-\w+\.js$/.test(path)) ?? '', DIST);
 }
 
 function createFolder(): string {
@@ -46,6 +51,14 @@ test('the script does not contain the code of a node, because every command read
   const script = readFileSync(commandsScript(), 'utf8');
   expect(script.includes('src/core/orchestrator/state/apply.ts')).toBe(false);
   expect(script.length).toBeLessThan(2_200_000);
+});
+
+test('all scripts are ASCII, because V8 would otherwise need two bytes for each character', () => {
+  expect(listScripts().filter((path) => !isAscii(readFileSync(new URL(path, DIST))))).toEqual([]);
+});
+
+test('the chunks of a node are merged', () => {
+  expect(listScripts().length).toBeLessThan(550);
 });
 
 test('get loads a few files, and runs no module that only other commands need', () => {

@@ -66,7 +66,7 @@ export async function changePackage(tarball: string, changes: PackageChanges): P
   await writeFile(path('package.json'), JSON.stringify({ ...manifest, version, cpu: [cpu] }));
   for (const name of ['dist/launcher.js', 'dist/tendril.js']) {
     const text = await readFile(path(name), 'utf8');
-    const renumbered = text.replaceAll(`"${manifest.version}"`, `"${version}"`);
+    const renumbered = text.replaceAll(manifest.version, version);
     await writeFile(path(name), name === 'dist/tendril.js' ? prelude + renumbered : renumbered);
   }
   const changed = join(folder, 'changed.tgz');

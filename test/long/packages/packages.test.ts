@@ -34,7 +34,7 @@ spec: { runtime: process, command: [sleep, '1000000'] }
 const BUILD_NEWER_DEB = `dpkg-deb --raw-extract /tendril.deb /newer
 old=$(dpkg-deb --field /tendril.deb Version)
 sed -i 's/^Version: .*/Version: 10.0.0/' /newer/DEBIAN/control
-sed -i "s/\\"$old\\"/\\"10.0.0\\"/g" /newer/usr/lib/tendril/dist/*.js
+sed -i "s/$old/10.0.0/g" /newer/usr/lib/tendril/dist/*.js
 dpkg-deb -Znone --build /newer /newer.deb`;
 
 test('the .deb runs in a bare Debian, and no change of it touches an instance', async () => {

@@ -1,6 +1,6 @@
 /**
  * The program of the process that runs conversion jobs. Import this module only dynamically, so
- * that it stays a chunk of its own in the bundle, which the process can import by its URL.
+ * that the build can make it an entry of the bundle, which the process can import by its URL.
  */
 import { writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';

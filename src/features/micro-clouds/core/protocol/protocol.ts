@@ -62,7 +62,7 @@ export function partsOf(message: Message): MessageParts {
   const known = knownParts.get(message);
   if (known) return known;
   const [, from = '', arrow, to = '', label = '', plus] = must(
-    /^([^→≫]+) (→|≫) ([^:]+): ([^+]+)(\+?)$/.exec(message),
+    /^([^\u2192\u226b]+) (\u2192|\u226b) ([^:]+): ([^+]+)(\+?)$/.exec(message),
     `the parts of "${message}"`,
   );
   const parts = { from, to, label, connects: arrow === '≫', repeats: plus === '+' };
