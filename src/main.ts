@@ -20,8 +20,8 @@ const EXIT_GRACE_MS = 1_000;
 // connect to. Administrators may well send it, because other programs use it to reopen their logs.
 process.on('SIGUSR1', () => undefined);
 
-// A top-level `await` would keep the build from merging chunks. A command that is left with nothing
-// to wait for ends the process without a result, which must not look like success.
+// A top-level `await` would keep the build from merging chunks. A command whose promise never
+// settles lets the process end without a result, which must not look like success.
 process.exitCode = 1;
 void main(process.argv.slice(2));
 
@@ -33,8 +33,8 @@ async function main(words: readonly string[]): Promise<void> {
     ? await import('./start.ts')
     : loadScript<typeof Start>(new URL(TENDRIL_COMMANDS_SCRIPT, import.meta.url)).exports;
   process.exitCode = await start(words, TENDRIL_VERSION);
-  // A start that fails halfway may leave a socket or a timer behind. The process must still exit, or
-  // its service manager would consider the node active and never restart it.
+  // A start that fails halfway may leave a socket or a timer behind. The process must still exit,
+  // or its service manager would consider the node active and never restart it.
   if (isNodeCommand) {
     // A pager may take any time to read the output of a command that has succeeded.
     if (process.exitCode === 0 && process.stdout.writableLength > 0)

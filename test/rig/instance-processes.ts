@@ -51,7 +51,7 @@ export function removeInstanceGroups(nodeId: string): void {
 /** null when the process has ended, or is a thread of the kernel. */
 function readOrNull(path: string): string | null {
   try {
-    return readFileSync(path, 'latin1');
+    return readFileSync(path, 'utf8');
   } catch {
     return null;
   }

@@ -74,6 +74,8 @@ export interface MarkedProcess {
  * with megabytes of variables.
  */
 const ENVIRONMENT_BYTES = 1024 * 1024;
+/** V8 runs a full collection after every few allocations of this size, so all reads share one. */
+const environmentBuffer = Buffer.allocUnsafe(ENVIRONMENT_BYTES);
 
 /**
  * Returns the running processes whose environment contains all variables in `marks`, or that belong
@@ -113,11 +115,10 @@ function environmentOf(pid: number): string {
     return '';
   }
   try {
-    const buffer = Buffer.allocUnsafe(ENVIRONMENT_BYTES);
     let length = 0;
-    for (let read = -1; read !== 0 && length < buffer.length; length += read)
-      read = readSync(file, buffer, length, buffer.length - length, null);
-    return buffer.toString('latin1', 0, length);
+    for (let read = -1; read !== 0 && length < ENVIRONMENT_BYTES; length += read)
+      read = readSync(file, environmentBuffer, { offset: length });
+    return environmentBuffer.toString('latin1', 0, length);
   } catch {
     return ''; // it has ended
   } finally {
