@@ -7,7 +7,7 @@
 import { median } from '../../bench/bench.ts';
 
 /** The first third does not count: code is loaded and compiled, and heaps find their size. */
-const WARM_UP_SHARE = 1 / 3;
+export const WARM_UP_SHARE = 1 / 3;
 const WINDOWS = 8;
 /**
  * Rising minus falling pairs, of the 28 pairs of windows. Values in a random order reach 18 with a

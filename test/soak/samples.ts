@@ -4,50 +4,47 @@ import { join } from 'node:path';
 import { readUsage } from '../../bench/process-usage.ts';
 import { must } from '../../src/core/base/assert.ts';
 import type { TendrilProcess } from '../rig/tendril-process.ts';
-import { measureGrowth } from './growth.ts';
+import { measureGrowth, WARM_UP_SHARE } from './growth.ts';
 import { readLiveBytes } from './heap.ts';
 import { RESTARTED } from './tree.ts';
 
 interface Quantity {
   readonly name: string;
   readonly unit: string;
-  /**
-   * Leaves room for the histories that have a limit and are still filling: events, results of
-   * tasks, outputs of ended instances. It is the same for any duration, so a longer run finds a
-   * slower leak.
-   */
-  readonly tolerance: number;
+  /** The rise that is allowed within these hours. */
+  readonly tolerance: (hours: number) => number;
   readonly survivesRestart: boolean;
   readonly read: (node: TendrilProcess) => number;
 }
 
 const QUANTITIES: readonly Quantity[] = [
   {
+    // It follows the allocator and LevelDB's buffers, which can hide a slow leak.
     name: 'memory',
     unit: 'MB',
-    tolerance: 16,
+    tolerance: () => 16,
     survivesRestart: false,
     read: ({ pid }) => readUsage(pid).residentBytes / 1e6,
   },
   {
-    // Resident memory also follows the allocator and LevelDB's buffers, which can hide a slow leak.
     name: 'live heap',
     unit: 'MB',
-    tolerance: 8,
+    tolerance: (hours) => 2 * hours,
     survivesRestart: false,
     read: (node) => must(readLiveBytes(node), 'a garbage collection') / 1e6,
   },
   {
+    // The log grows by up to 8 MB between two snapshots.
     name: 'disk',
     unit: 'MB',
-    tolerance: 16,
+    tolerance: () => 16,
     survivesRestart: true,
     read: ({ directory }) => measureFolder(directory) / 1e6,
   },
   {
     name: 'open files',
     unit: 'files',
-    tolerance: 4,
+    tolerance: () => 4,
     survivesRestart: false,
     read: ({ pid }) => readdirSync(`/proc/${pid}/fd`).length,
   },
@@ -81,13 +78,15 @@ export class SoakSamples {
     appendFileSync(this.#file, `${Math.round(seconds)},${row.join(',')}\n`);
   }
 
-  judge(): SoakVerdict {
+  judge(durationMs: number): SoakVerdict {
+    const hours = ((1 - WARM_UP_SHARE) * durationMs) / 3_600_000;
     const judged = this.#series.flatMap(({ node, quantity, values }) => {
-      const growth = measureGrowth(values, quantity.tolerance);
+      const tolerance = quantity.tolerance(hours);
+      const growth = measureGrowth(values, tolerance);
       if (growth === null) return [];
       const line =
         `${node.name}, ${quantity.name}: ${values.at(-1)?.toFixed(1)} ${quantity.unit}, ` +
-        `trend ${growth.rise.toFixed(1)} (at most ${quantity.tolerance})`;
+        `trend ${growth.rise.toFixed(1)} (at most ${tolerance.toFixed(1)})`;
       return [{ line, isLeak: growth.isLeak }];
     });
     return {

@@ -19,6 +19,7 @@ import { removeInstanceGroups } from '../rig/instance-processes.ts';
 import { chooseFault, healFault, injectFault } from './faults.ts';
 import { SAMPLES_MIN } from './growth.ts';
 import { collectGarbage, HEAP_ENV, readLiveBytes } from './heap.ts';
+import { fillHistories } from './histories.ts';
 import { SoakSamples } from './samples.ts';
 import { growTree, waitFor } from './tree.ts';
 import { ACTIONS, Workload } from './workload.ts';
@@ -49,6 +50,7 @@ export async function soak(init: SoakInit): Promise<void> {
   const site = new Deployment(join(directory, 'nodes'), { program: () => program, env: HEAP_ENV });
   try {
     await growTree(site);
+    await fillHistories(site, init.tell, init.signal);
     await runRounds(site, init);
   } catch (error) {
     for (const node of site.processes.values()) await node.kill();
@@ -90,7 +92,7 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
     samples.take(elapsedMs() / 1_000);
     saveLogs(site, directory);
   }
-  const { lines, leaks } = samples.judge();
+  const { lines, leaks } = samples.judge(elapsedMs());
   for (const line of lines) tell(line);
   if (lines.length === 0) tell(`Growth was not judged: that takes ${SAMPLES_MIN} rounds.`);
   const cpuPercent = Math.round((cpuMs() * 100) / elapsedMs());

@@ -4,6 +4,8 @@ import type { Deployment } from '../rig/deployment.ts';
 
 export const VOTERS = ['root', 'voter-2', 'voter-3'] as const;
 export const CLUSTERS = ['north', 'south'] as const;
+/** The orchestrators, each of which has its own log. */
+export const LOGS = ['root', ...CLUSTERS] as const;
 export const FREE_NODES = ['free-1', 'free-2'] as const;
 /** Each cluster has one. The voters work too. */
 export const WORKERS = CLUSTERS.map((cluster) => `${cluster}-1`);

@@ -8,7 +8,7 @@ import { kindNamed } from '../../src/core/kinds/registry.ts';
 import { topologyViewSchema } from '../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import type { FullClient } from '../rig/full-client.ts';
-import { CLUSTERS, FREE_NODES, VOTERS, WORKERS, waitFor } from './tree.ts';
+import { FREE_NODES, LOGS, VOTERS, WORKERS, waitFor } from './tree.ts';
 
 export const ACTIONS = ['update', 'service', 'service', 'tasks', 'tasks', 'formation'] as const;
 export type SoakAction = (typeof ACTIONS)[number];
@@ -16,7 +16,6 @@ export type SoakAction = (typeof ACTIONS)[number];
 /** Waits for the outcome of an action, and removes what the action has made. */
 type Completion = () => Promise<unknown>;
 
-const LOGS = ['root', ...CLUSTERS] as const;
 const WEB_REPLICAS = 4;
 const RUNS = 3;
 const PROGRAM = { runtime: 'process', resources: { cpu: 0.1, memory: '32Mi' } };
